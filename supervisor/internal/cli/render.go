@@ -94,7 +94,7 @@ func (r *renderer) renderHAProxy(ctx context.Context) (string, error) {
 	}
 	h := render.HAProxy{
 		Cluster: r.clusterSettings(), Suggest: r.lacksRouter("haproxy"), Socket: b.Sockets[0], ManagedFile: b.File.Path,
-		Primary: render.Section{Name: b.Primary, Check: "/primary", Cut: b.CutPrimary},
+		Primary: render.Section{Name: b.Primary, Check: "/primary", Cut: b.CutPrimary, Pushed: !r.lacksRouter("haproxy")},
 		Replica: render.Section{
 			Name:   b.replicaSection(),
 			Check:  b.replicaCheck(),

@@ -39,6 +39,15 @@ type Section struct {
 	Pushed bool
 }
 
+// DownInterval returns the time between two health checks of a server that is down. Most servers are
+// down, and each check costs a TLS handshake. If the plugin brings servers up, nobody waits for a check.
+func (s Section) DownInterval() string {
+	if s.Pushed {
+		return "2s"
+	}
+	return "500ms"
+}
+
 // CheckTLS describes how health checks use HTTPS.
 type CheckTLS struct {
 	// CAFile contains the certificates of the authorities that sign the certificates of the REST
@@ -63,10 +72,11 @@ func (h HAProxy) Any() string {
 	return "*"
 }
 
-// CheckTimeout returns how many seconds HAProxy waits for a health check of the primary.
-// Three failed checks and their pauses of 2.4 s then end before the leadership of a silent
-// supervisor, which lasts three quarters of the TTL at least.
-func (h HAProxy) CheckTimeout() int { return max(h.TTLSeconds/4-1, 2) }
+// Fall returns how many health checks of the primary may fail in a row. The first begins within 2 s,
+// and each takes 2.2 s with its pause. They end before the leadership of a silent supervisor, which
+// lasts three quarters of the TTL at least. Each one also delays the reaction to a 503, so there are
+// at most ten.
+func (h HAProxy) Fall() int { return min(max((h.TTLSeconds*750-2000)/2200, 3), 10) }
 
 // ManagedFileDir returns the directory of ManagedFile.
 func (h HAProxy) ManagedFileDir() string { return filepath.Dir(h.ManagedFile) }
@@ -127,8 +137,8 @@ defaults
     srvtcpka-idle 10s
     srvtcpka-intvl 2s
     srvtcpka-cnt 5
-    # The longest time that a health check may take.
-    timeout check 2s
+    # Do not add timeout check. A health check may take as long as inter without it. With it,
+    # timeout connect also limits the TLS handshake, and a busy host would lose its clients.
 {{- if .ManagedFile}}
 
 # Writes{{with .Replica.Name}} and reads{{end}}: see {{.ManagedFile}}.
@@ -147,8 +157,6 @@ listen {{.Primary.Name}}
     # pgvigil answers 200 on the host of the leader, and 503 on the other hosts.
     option httpchk OPTIONS {{.Primary.Check}}
     http-check expect status 200
-    # A supervisor that restarts answers late. Three such times are shorter than its leadership.
-    timeout check {{.CheckTimeout}}s
     # A client may connect just before HAProxy learns that the primary is lost. Short attempts keep
     # it from waiting for this host. The timeout must be longer than a round trip to every member.
     timeout connect 200ms
@@ -156,6 +164,7 @@ listen {{.Primary.Name}}
     option redispatch 1
     # Time between two health checks: normally inter, while a server changes its state fastinter,
     # and for servers that are down downinter.
+    # fall: a supervisor that restarts answers late. So many checks are shorter than its leadership.
 {{- if .TLS}}
     # check-ssl: the REST interface uses HTTPS.
 {{- if .TLS.ClientCert}}
@@ -167,7 +176,7 @@ listen {{.Primary.Name}}
     # on-marked-down: HAProxy ends the sessions on an old primary at once, because their writes
     # would be lost.
 {{- end}}
-    default-server inter 2s fastinter 200ms downinter 500ms fall 3 rise 2
+    default-server inter 2s fastinter 200ms downinter {{.Primary.DownInterval}} fall {{.Fall}} rise 2
 {{- if .Primary.Cut}} on-marked-down shutdown-sessions{{end}}{{template "tls" .}}
     # The servers must have the same names as the members in pgvigil list.
 {{- template "servers" .}}
@@ -206,7 +215,7 @@ listen {{.Replica.Name}}
     # There is no on-marked-down shutdown-sessions here, so a query can finish on a standby that has
     # fallen behind.
 {{- end}}
-    default-server inter 2s fastinter 200ms downinter 500ms fall 3 rise 2
+    default-server inter 2s fastinter 200ms downinter {{.Replica.DownInterval}} fall 3 rise 2
 {{- if .Replica.Cut}} on-marked-down shutdown-sessions{{end}}{{template "tls" .}}
 {{- template "servers" .}}
 {{- end}}

@@ -3,13 +3,17 @@
 package render
 
 import (
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -99,5 +103,39 @@ func TestConnectionsWait(t *testing.T) {
 	client, began := connect(), time.Now()
 	if ends(client); time.Since(began) < 100*time.Millisecond {
 		t.Errorf("ten tries took only %s", time.Since(began))
+	}
+}
+
+// Ensure a health check passes although its TLS handshake takes longer than the short attempts of
+// clients. A busy or restarting supervisor would otherwise cost the clients their connections.
+func TestSlowHandshakePassesCheck(t *testing.T) {
+	var slowChecks atomic.Int32
+	supervisor := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { slowChecks.Add(1) }))
+	supervisor.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		sleep.WithContext(t.Context(), 400*time.Millisecond)
+		return nil, nil
+	}}
+	supervisor.StartTLS()
+	defer supervisor.Close()
+	port := uint16(supervisor.Listener.Addr().(*net.TCPAddr).Port)
+	dir := t.TempDir()
+	model := haproxies["haproxy.cfg"]
+	model.Socket, model.TLS = filepath.Join(dir, "admin"), &CheckTLS{}
+	model.Members = []Member{{Name: "m1", Host: "127.0.0.1", Port: port, APIHost: "127.0.0.1", APIPort: port}}
+	text, _, _ := strings.Cut(regexp.MustCompile(`(?m)^ +(chroot|user|group) .*$`).ReplaceAllString(model.String(), ""), "# Reads.")
+	config := write(t, "haproxy.cfg", text, " group postgres", "", "*:5000", filepath.Join(dir, "front"))
+	haproxy := exec.Command(program("haproxy"), "-db", "-f", config)
+	if err := haproxy.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = haproxy.Process.Kill(); _ = haproxy.Wait() }()
+	for end := time.Now().Add(time.Minute); ; sleep.WithContext(t.Context(), 50*time.Millisecond) {
+		state, err := haproxysocket.Send(t.Context(), model.Socket, "show stat primary 4 -1")
+		if slowChecks.Load() > 0 && strings.Contains(state, "L7OK") {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("no check passes: %s, %v", state, err)
+		}
 	}
 }
