@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -71,6 +73,28 @@ func TestSelfTest(t *testing.T) {
 		})
 		if c := failed[0]; c.GetName() != "beta" || c.GetBlocked() || !strings.Contains(c.GetWhy(), "pg_hba.conf") {
 			t.Errorf("refused login: %v", c)
+		}
+		b.stop(t, 0)
+		a.stop(t, 0)
+	})
+}
+
+// Ensure a self-test finds a postmaster that cannot start processes.
+func TestSelfTestFindsForkFailure(t *testing.T) {
+	eachVersion(t, func(t *testing.T, bin string) {
+		a, b := pair(t, bin)
+		req := &pluginv1.SelfTestRequest{Self: a.peer(), Leader: "alpha", Thorough: true}
+		found, err := a.client().SelfTest(within(t), req)
+		must(t, "self-test", err)
+		pid := int(found.GetPostmasterPid())
+		var usual unix.Rlimit
+		must(t, "limit", unix.Prlimit(pid, unix.RLIMIT_NPROC, nil, &usual))
+		must(t, "limit", unix.Prlimit(pid, unix.RLIMIT_NPROC, &unix.Rlimit{Cur: 1, Max: usual.Max}, nil))
+		found, err = a.client().SelfTest(within(t), req)
+		must(t, "limit", unix.Prlimit(pid, unix.RLIMIT_NPROC, &usual, nil))
+		must(t, "self-test", err)
+		if !found.GetOverloaded() || !strings.Contains(strings.Join(found.GetWarnings(), ""), "could not fork") {
+			t.Errorf("self-test: %v", found)
 		}
 		b.stop(t, 0)
 		a.stop(t, 0)

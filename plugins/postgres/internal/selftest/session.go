@@ -40,6 +40,11 @@ func (t *Tester) trySession(ctx context.Context, s Subject, complete bool) findi
 	conn, err := session.ConnectLocal(ctx, s.Config, s.Server.Address, loginLimit)
 	if err != nil {
 		f := judgeLogin(err, ctx.Err() != nil)
+		if f.text == "" && !session.IsRefusal(err) {
+			if message := session.ForkFailure(ctx, s.Server.Address); message != "" {
+				return lackOfResources(message)
+			}
+		}
 		t.logsAttempts = t.logsAttempts || f.text == "" && session.IsRefusal(err)
 		return f
 	}
@@ -63,11 +68,15 @@ func (t *Tester) trySession(ctx context.Context, s Subject, complete bool) findi
 
 var slotsInUse = finding{text: "all connection slots are in use, so PostgreSQL refuses new clients (max_connections)"}
 
+func lackOfResources(message string) finding {
+	return finding{text: "a new login fails for lack of resources: " + message, overloaded: true}
+}
+
 // judgeLogin says what a failed login means for clients. Only an error of the server's own system
 // is a defect. Load would follow the clients to the next primary. And a refusal of pgvigil's roles
 // says nothing about the roles of clients.
 func judgeLogin(err error, timedOut bool) finding {
-	const systemError, internalError, lackOfResources, tooManyConnections = "58", "XX", "53", "53300"
+	const systemError, internalError, insufficientResources, tooManyConnections = "58", "XX", "53", "53300"
 	var refusal *pgconn.PgError
 	switch {
 	case timedOut:
@@ -76,8 +85,8 @@ func judgeLogin(err error, timedOut bool) finding {
 		return finding{}
 	case refusal.Code == tooManyConnections:
 		return slotsInUse
-	case strings.HasPrefix(refusal.Code, lackOfResources):
-		return finding{text: "a new login fails for lack of resources: " + refusal.Message, overloaded: true}
+	case strings.HasPrefix(refusal.Code, insufficientResources):
+		return lackOfResources(refusal.Message)
 	case strings.HasPrefix(refusal.Code, systemError), strings.HasPrefix(refusal.Code, internalError):
 		// The message may be translated. The name of the source file says that shared memory is lost.
 		return finding{text: "a new login fails: " + refusal.Message, cause: "login", restartCures: refusal.File == "dsm_impl.c"}

@@ -41,7 +41,19 @@ var encryptionRequest = []byte{0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x30}
 // no catalog and no free connection slot, and it may still be in recovery. The server is asked over
 // TCP if somebody has removed the file of the unix socket, or if too many clients wait there for a
 // long time. PostgreSQL has another queue for TCP.
-func IsAnswering(ctx context.Context, a Address) bool {
+func IsAnswering(ctx context.Context, a Address) bool { return len(askForEncryption(ctx, a)) > 0 }
+
+// ForkFailure returns the message of a postmaster that cannot start a process for a new connection.
+// It is empty otherwise. The message has the format of protocol 2, which pgconn does not understand.
+func ForkFailure(ctx context.Context, a Address) string {
+	if message, failed := strings.CutPrefix(askForEncryption(ctx, a), "E"); failed {
+		return strings.TrimRight(message, "\n\x00")
+	}
+	return ""
+}
+
+// askForEncryption returns the answer of a server to encryptionRequest. It is empty if none came.
+func askForEncryption(ctx context.Context, a Address) string {
 	port := strconv.Itoa(int(a.Port))
 	conn, err := dialSocket(ctx, filepath.Join(a.SocketDir, ".s.PGSQL."+port))
 	unusable := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EAGAIN)
@@ -49,16 +61,16 @@ func IsAnswering(ctx context.Context, a Address) bool {
 		conn, err = (&net.Dialer{}).DialContext(ctx, "tcp", net.JoinHostPort(strings.Trim(a.Host, "*"), port))
 	}
 	if err != nil {
-		return false
+		return ""
 	}
 	defer conn.Close()
 	if limit, ok := ctx.Deadline(); ok && conn.SetDeadline(limit) != nil {
-		return false
+		return ""
 	}
 	// If PostgreSQL cannot start a process, it says so and closes the connection at once. Then the
 	// request cannot be written, but the answer can be read.
 	_, _ = conn.Write(encryptionRequest)
-	var answer [1]byte
+	var answer [256]byte
 	n, _ := conn.Read(answer[:])
-	return n == 1
+	return string(answer[:n])
 }
