@@ -4,6 +4,10 @@ package process
 
 import (
 	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/procfs"
@@ -50,7 +54,7 @@ func retryWhileUnknown(f func() error) error {
 
 // ChildrenOf returns the living children of a process.
 func ChildrenOf(pid int) ([]int, error) {
-	all, err := procfs.ListPIDs()
+	all, err := listPossibleChildren(pid)
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +65,25 @@ func ChildrenOf(pid int) ([]int, error) {
 		}
 	}
 	return out, nil
+}
+
+// listPossibleChildren spares a failover the look at every process of the host, if the kernel lists
+// children. That list may skip a child while an older one ends. Processes of PostgreSQL start their
+// children from their first thread.
+func listPossibleChildren(pid int) ([]int, error) {
+	list, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid))
+	if err != nil {
+		return procfs.ListPIDs()
+	}
+	var children []int
+	for field := range strings.FieldsSeq(string(list)) {
+		child, err := strconv.Atoi(field)
+		if err != nil {
+			return nil, fmt.Errorf("children of process %d: %w", pid, err)
+		}
+		children = append(children, child)
+	}
+	return children, nil
 }
 
 // IsStopped reports whether a signal or a tracer has stopped the process.
