@@ -44,7 +44,7 @@ func runEtcdMember(ctx context.Context, e *config.Embedded, log *slog.Logger) er
 		return errors.New("the etcd server must not run as root: start it with pgvigil dcs serve")
 	}
 	return dcsserver.Run(ctx, dcsserver.Config{
-		Cluster: e.Cluster, Namespace: e.Namespace, Name: e.Name, DataDir: e.DataDir,
+		Cluster: e.Cluster, Namespace: e.Namespace, Supervisor: e.Supervisor, Name: e.Name, DataDir: e.DataDir,
 		ListenClient: e.ListenClient, ListenPeer: e.ListenPeer, Members: e.Members,
 		Heartbeat: e.Heartbeat, Election: e.Election,
 		QuotaBytes: e.QuotaBytes, CompactionRetention: e.CompactionRetention,

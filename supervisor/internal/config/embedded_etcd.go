@@ -19,6 +19,8 @@ import (
 type Embedded struct {
 	// Cluster and Namespace are those of the pgvigil cluster.
 	Cluster, Namespace string
+	// Supervisor is the name of this host's member of the pgvigil cluster.
+	Supervisor string
 	// Name is the name of this etcd member. It is a key of Members.
 	Name string `setting:"name"`
 	// DataDir is an absolute path.
@@ -90,7 +92,8 @@ func (c *Config) DecodeEmbedded() (*Embedded, *Diagnostics) {
 
 func (d *decoder) readEmbedded(c *Config, b *decoded) *Embedded {
 	e := &Embedded{
-		Cluster: c.Cluster.Name, Namespace: c.Cluster.Namespace, PeerTLS: tlsOf(b.firstBlock("peer_tls")),
+		Cluster: c.Cluster.Name, Namespace: c.Cluster.Namespace, Supervisor: c.Cluster.Member,
+		PeerTLS: tlsOf(b.firstBlock("peer_tls")),
 	}
 	b.fill(e)
 	if !b.seen["name"] {

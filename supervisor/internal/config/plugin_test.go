@@ -222,7 +222,7 @@ dcs "etcd" {
 		t.Fatal(linesOf(diags))
 	}
 	want := &Embedded{
-		Cluster: "demo", Namespace: "/service", Name: "mdw", DataDir: "/var/lib/pgvigil/etcd",
+		Cluster: "demo", Namespace: "/service", Supervisor: "mdw", Name: "mdw", DataDir: "/var/lib/pgvigil/etcd",
 		ListenClient: "https://[::]:2379", ListenPeer: "http://10.0.0.1:2380",
 		Members: map[string]string{
 			"mdw":      "http://10.0.0.1:2380",

@@ -18,6 +18,8 @@ type Config struct {
 	// Cluster and Namespace are those of the supervisor. Together they keep two clusters on one
 	// network apart.
 	Cluster, Namespace string
+	// Supervisor is the name of this host's member of the pgvigil cluster.
+	Supervisor string
 	// Name is the name of this member. It is a key of Members.
 	Name string
 	// DataDir is an absolute path. A missing directory is created with mode 0700.

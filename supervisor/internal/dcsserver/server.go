@@ -63,6 +63,7 @@ func runMember(ctx context.Context, c Config, cfg *embed.Config, log *slog.Logge
 	guarded, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go newFloodGuard(c, log).run(guarded)
+	go avoidPrimaryHost(guarded, e.Server, c, log)
 	ready := e.Server.ReadyNotify()
 	for {
 		select {
