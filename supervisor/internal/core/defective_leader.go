@@ -78,8 +78,10 @@ func (f *facts) servingSuccessor() string {
 		return ""
 	}
 	for _, c := range f.handoverCandidates() {
-		tested := f.view.Member(c.name).Value.TestedFor == f.leader.Epoch
-		if f.objectionTo(c.name) == "" && (tested || f.hasLasted(f.s.LeaderDefectSince, selfTestPatience)) {
+		m := f.view.Member(c.name).Value
+		tested := m.TestedFor == f.leader.Epoch || f.hasLasted(f.s.LeaderDefectSince, selfTestPatience)
+		replaysSoon := m.LSN.bytesPast(m.Replayed) <= replayedSoon // otherwise the switchover would wait for it
+		if f.objectionTo(c.name) == "" && tested && replaysSoon {
 			return c.name
 		}
 	}
