@@ -92,6 +92,8 @@ func TestVIPLeavesBrokenHost(t *testing.T) {
 		{"PgBouncer hangs", "PgBouncer does not answer",
 			func(h *host) { h.pgbouncer.signal(syscall.SIGSTOP) }, func(h *host) { h.pgbouncer.signal(syscall.SIGCONT) }},
 		{"no route", "no route to the primary", func(h *host) { h.block(hosts[0]) }, (*host).heal},
+		{"only the health checks pass", "cannot connect to PostgreSQL",
+			func(h *host) { h.blocked = true; h.apply(1, hosts[0]) }, func(h *host) { h.blocked = false; h.apply(1, hosts[0]) }},
 	} {
 		applyAll(hosts, 1, hosts[0])
 		broken, began := holder, time.Now()

@@ -62,6 +62,8 @@ type host struct {
 	checked time.Duration
 	// cutOff is sent to the plugin with the routes: this host reaches no other host.
 	cutOff bool
+	// blocked is sent with the routes, too: connections from this host to the primary fail.
+	blocked bool
 	// pooled says that the host has a PgBouncer.
 	pooled bool
 
@@ -319,6 +321,7 @@ func (h *host) body() map[string]any {
 // means that there is none.
 func (h *host) routes(epoch uint64, primary *host) *pluginv1.RouterApplyRequest {
 	req := &pluginv1.RouterApplyRequest{Epoch: epoch, OwnRole: pluginv1.OwnRole_OWN_ROLE_STANDBY, CutOff: h.cutOff}
+	req.PrimaryBlocked = h.blocked
 	switch primary {
 	case nil:
 		req.OwnRole = pluginv1.OwnRole_OWN_ROLE_NONE

@@ -175,9 +175,12 @@ type RouterApplyRequest struct {
 	OwnRole OwnRole `protobuf:"varint,4,opt,name=own_role,json=ownRole,proto3,enum=plugin.v1.OwnRole" json:"own_role,omitempty"`
 	// Whether this host is cut off: it can reach neither another member nor the DCS, perhaps in only
 	// one direction. A virtual address must then not be on this host, whatever the other fields say.
-	CutOff        bool `protobuf:"varint,5,opt,name=cut_off,json=cutOff,proto3" json:"cut_off,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	CutOff bool `protobuf:"varint,5,opt,name=cut_off,json=cutOff,proto3" json:"cut_off,omitempty"`
+	// Whether new connections from this host to the PostgreSQL of the primary fail, for example because
+	// of a firewall. A proxy here cannot serve then, even if its health checks pass.
+	PrimaryBlocked bool `protobuf:"varint,6,opt,name=primary_blocked,json=primaryBlocked,proto3" json:"primary_blocked,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RouterApplyRequest) Reset() {
@@ -241,6 +244,13 @@ func (x *RouterApplyRequest) GetOwnRole() OwnRole {
 func (x *RouterApplyRequest) GetCutOff() bool {
 	if x != nil {
 		return x.CutOff
+	}
+	return false
+}
+
+func (x *RouterApplyRequest) GetPrimaryBlocked() bool {
+	if x != nil {
+		return x.PrimaryBlocked
 	}
 	return false
 }
@@ -479,13 +489,14 @@ const file_plugin_v1_router_proto_rawDesc = "" +
 	"\x04tags\x18\x05 \x03(\v2\x1d.plugin.v1.Endpoint.TagsEntryR\x04tags\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd2\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfb\x01\n" +
 	"\x12RouterApplyRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12-\n" +
 	"\aprimary\x18\x02 \x01(\v2\x13.plugin.v1.EndpointR\aprimary\x12/\n" +
 	"\breplicas\x18\x03 \x03(\v2\x13.plugin.v1.EndpointR\breplicas\x12-\n" +
 	"\bown_role\x18\x04 \x01(\x0e2\x12.plugin.v1.OwnRoleR\aownRole\x12\x17\n" +
-	"\acut_off\x18\x05 \x01(\bR\x06cutOff\"\x15\n" +
+	"\acut_off\x18\x05 \x01(\bR\x06cutOff\x12'\n" +
+	"\x0fprimary_blocked\x18\x06 \x01(\bR\x0eprimaryBlocked\"\x15\n" +
 	"\x13RouterApplyResponse\"V\n" +
 	"\fPauseRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x17\n" +

@@ -175,6 +175,8 @@ type Routes struct {
 	OwnRole  Role
 	// CutOff says that this host reaches neither another member nor the DCS.
 	CutOff bool
+	// PrimaryBlocked says that this host cannot open connections to the PostgreSQL of Primary.
+	PrimaryBlocked bool
 }
 
 // Endpoint is a member as clients reach it.

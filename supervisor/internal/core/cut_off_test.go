@@ -39,3 +39,28 @@ func TestCutOff(t *testing.T) {
 		})
 	}
 }
+
+// Ensure the routers learn that their host cannot connect to the primary, and that this is over.
+func TestPrimaryBlocked(t *testing.T) {
+	w := newWorld("a", "b", "c")
+	w.makeQuorum(1, 1)
+	for _, n := range w.nodes {
+		n.policy.Routers = true
+	}
+	w.run(20*Second, w.healthy)
+	for _, step := range []struct {
+		commands []string
+		want     bool
+	}{{[]string{"overload", "wall"}, true}, {[]string{"mend"}, false}} {
+		for _, command := range step.commands {
+			if err := w.inflict(command, w.node("a")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		w.run(10*Second, nil)
+		own, other := w.node("a").state.Routed, w.node("b").state.Routed
+		if w.primary() != "a" || own.PrimaryBlocked || other.PrimaryBlocked != step.want {
+			t.Errorf("after %s: %s leads, a has the routes %+v, b has %+v", step.commands, w.primary(), own, other)
+		}
+	}
+}

@@ -418,7 +418,7 @@ func (f *facts) currentRoutes() Routes {
 		switch {
 		case !alive || m.Value.Status != StatusRunning:
 		case leads && m.Value.Job != string(ActStop):
-			r.Primary = &e
+			r.Primary, r.PrimaryBlocked = &e, f.isBlockedFrom(e.Name)
 		case m.Value.Role == RoleStandby && m.Value.Tags["noloadbalance"] != "true":
 			r.Replicas = append(r.Replicas, e)
 		}
@@ -469,7 +469,7 @@ func sameRoutes(a, b Routes) bool {
 	if a.Epoch != b.Epoch || a.OwnRole != b.OwnRole || a.CutOff != b.CutOff {
 		return false
 	}
-	if (a.Primary == nil) != (b.Primary == nil) {
+	if (a.Primary == nil) != (b.Primary == nil) || a.PrimaryBlocked != b.PrimaryBlocked {
 		return false
 	}
 	if a.Primary != nil && a.Primary.Peer != b.Primary.Peer {

@@ -113,6 +113,11 @@ func (f *facts) failedConnections() (out []FailedConnection) {
 	return out
 }
 
+// isBlockedFrom reports whether no client on this host could connect to the PostgreSQL of a member.
+func (f *facts) isBlockedFrom(name string) bool {
+	return slices.ContainsFunc(f.failedConnections(), func(c FailedConnection) bool { return c.Name == name && c.Blocked })
+}
+
 // failedConnectionTo returns why this member cannot connect to the present server of another
 // member. It is zero if no such failure is known.
 func (m Member) failedConnectionTo(name string, postmaster func() string) FailedConnection {

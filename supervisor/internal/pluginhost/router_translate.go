@@ -14,7 +14,9 @@ func routesToWire(r core.Routes) (*pluginv1.RouterApplyRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	request := &pluginv1.RouterApplyRequest{Epoch: uint64(r.Epoch), OwnRole: role, CutOff: r.CutOff}
+	request := &pluginv1.RouterApplyRequest{
+		Epoch: uint64(r.Epoch), OwnRole: role, CutOff: r.CutOff, PrimaryBlocked: r.PrimaryBlocked,
+	}
 	if r.Primary != nil {
 		request.Primary = endpointToWire(*r.Primary)
 	}

@@ -30,6 +30,8 @@ type supervisorState struct {
 	primary    *pluginv1.Endpoint
 	// cutOff reports whether this host cannot reach any other host.
 	cutOff bool
+	// primaryBlocked says that connections from this host to the primary's PostgreSQL fail.
+	primaryBlocked bool
 	// primaryAddrs are the addresses of the primary's host. They are needed for follow = "haproxy".
 	primaryAddrs []netip.Addr
 }
@@ -51,6 +53,8 @@ func (s *Service) recordRequest(ctx context.Context, req *pluginv1.RouterApplyRe
 		role:       req.GetOwnRole(),
 		primary:    req.GetPrimary(),
 		cutOff:     req.GetCutOff(),
+
+		primaryBlocked: req.GetPrimaryBlocked(),
 	}
 	s.mu.Lock()
 	last, follow := s.supervisor, s.body.Follow

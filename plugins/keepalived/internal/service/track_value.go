@@ -109,6 +109,7 @@ func (s *Service) rank() int {
 var (
 	errNoPrimary = errors.New("there is no primary")
 	errDown      = errors.New("no server of haproxy_backend is up")
+	errBlocked   = errors.New("this host cannot connect to PostgreSQL of the primary")
 	errUnchecked = errors.New("HAProxy has not checked its servers yet")
 	errElsewhere = errors.New("a server of haproxy_backend is up that is not the primary")
 	errUnknown   = errors.New("several servers of haproxy_backend are up, and which is the primary is not known")
@@ -127,6 +128,8 @@ func (s *Service) checkRoute() error {
 		return errNoPrimary
 	case len(up) == 0:
 		return errDown
+	case t.primaryBlocked:
+		return errBlocked
 	case slices.ContainsFunc(up, func(s haproxy.Server) bool { return s.Unchecked }):
 		return errUnchecked
 	case !t.isPrimaryKnown() && len(up) > 1:
