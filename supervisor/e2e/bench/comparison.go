@@ -15,6 +15,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
 	"github.com/pgvigil/pgvigil/supervisor/internal/lab/apps"
+	"github.com/pgvigil/pgvigil/supervisor/internal/lab/deployment"
 )
 
 // runOnStacks runs what the flags ask for on whole deployments.
@@ -28,15 +29,21 @@ func runOnStacks(ctx context.Context, s settings) error {
 	if err := errors.Join(err, s.checkStackFlags(stacks[0]), lab.CheckNamespaceSupport()); err != nil {
 		return err
 	}
-	if s.mixed > 0 || s.switchovers > 0 || s.throughput > 0 {
+	if s.countModes() > 0 {
 		stacks = stacks[:1]
 	}
 	s.printVersions(ctx)
 	for _, st := range stacks {
 		fmt.Fprintf(s.out, "- %s: %s\n", st.name, st.description)
 	}
-	if s.throughput > 0 {
+	switch {
+	case s.throughput > 0:
 		return measureThroughput(ctx, s, stacks[0])
+	case s.footprint:
+		s.patroni, s.scale = "", 0
+		return s.withDeployment(ctx, stacks[0], "idle", func(d *deployment.Deployment) error {
+			return measureFootprint(ctx, s, d.Cluster)
+		})
 	}
 	fmt.Fprintf(s.out, "- %d clients of each target; pgbench with scale %d and %d transactions a second\n",
 		s.clients, s.scale, s.rate)
@@ -45,8 +52,20 @@ func runOnStacks(ctx context.Context, s settings) error {
 		return playMixed(ctx, s, stacks[0], faults)
 	case s.switchovers > 0:
 		return playSwitchovers(ctx, s, stacks[0])
+	case len(s.wantedStrains()) > 0:
+		return measureStrains(ctx, s, stacks[0])
 	}
 	return compareStacks(ctx, s, stacks, faults)
+}
+
+// countModes counts the flags that replace the comparison by a measurement of one stack.
+func (s settings) countModes() (n int) {
+	for _, given := range []bool{s.mixed != 0, s.switchovers != 0, s.throughput != 0, s.pauses != 0 || s.saturated != 0, s.footprint} {
+		if given {
+			n++
+		}
+	}
+	return n
 }
 
 func (s settings) checkStackFlags(first stack) error {
@@ -58,12 +77,14 @@ func (s settings) checkStackFlags(first stack) error {
 	switch {
 	case s.clients < 1 || s.rate < 1 || s.patience <= 0:
 		return errors.New("-clients, -rate and -patience must be positive")
-	case s.scale < 0 || s.mixed < 0 || s.switchovers < 0 || s.throughput < 0:
-		return errors.New("-scale, -mixed, -switchovers and -throughput must not be negative")
-	case s.mixed > 0 && s.switchovers > 0, s.throughput > 0 && s.mixed+s.switchovers > 0:
-		return errors.New("give only one of -mixed, -switchovers and -throughput")
-	case s.throughput > 0 && (s.scale == 0 || first.isPatroni):
-		return errors.New("-throughput needs a -scale, and pgvigil as the first of -peers")
+	case s.scale < 0 || s.mixed < 0 || s.switchovers < 0 || s.throughput < 0 || s.pauses < 0 || s.saturated < 0:
+		return errors.New("-scale, -mixed, -switchovers, -throughput, -pauses and -saturated must not be negative")
+	case s.countModes() > 1:
+		return errors.New("give only one of -mixed, -switchovers, -throughput, -footprint, and -pauses with -saturated")
+	case s.throughput+s.saturated > 0 && s.scale == 0:
+		return errors.New("-throughput and -saturated need a -scale")
+	case first.isPatroni && s.countModes() > 0 && s.mixed+s.switchovers == 0:
+		return errors.New("this measurement needs pgvigil as the first of -peers")
 	}
 	return nil
 }

@@ -33,6 +33,8 @@ const (
 	defaultTTL = 30 * time.Second
 	// setupTTL is the TTL that pgvigil setup writes for the embedded etcd.
 	setupTTL = 5 * time.Second
+	// setupSuspicion is the line that pgvigil setup writes for quorum durability.
+	setupSuspicion = "  suspect_after = \"400ms\"\n"
 )
 
 // stackOptions returns what all deployments share. PostgreSQL has the settings that it has after
@@ -49,7 +51,11 @@ func (s settings) selectStacks() (stacks []stack, err error) {
 	for name := range strings.SplitSeq(s.comparedStacks, ",") {
 		switch name {
 		case "pgvigil":
-			stacks = append(stacks, s.ownStack(name, cmp.Or(s.ttl, setupTTL)))
+			own := s.ownStack(name, cmp.Or(s.ttl, setupTTL))
+			if own.options.Durability == "quorum" {
+				own.options.Cluster = setupSuspicion
+			}
+			stacks = append(stacks, own)
 		case "defaults":
 			stacks = append(stacks, s.ownStack(name, defaultTTL))
 		case "guide":

@@ -31,6 +31,9 @@ type settings struct {
 	targets                 string
 	patience, throughput    time.Duration
 	mixed, switchovers      int
+	pauses                  int
+	saturated               time.Duration
+	footprint               bool
 	seed                    uint64
 	out                     io.Writer
 }
@@ -90,6 +93,9 @@ func main() {
 	flag.IntVar(&s.switchovers, "switchovers", 0, "like -mixed with switchovers; also fail on an error at port 6432")
 	flag.DurationVar(&s.throughput, "throughput", 0,
 		"measure pgbench for this long with each durability and router of the first of -peers, -n times (default: 3)")
+	flag.IntVar(&s.pauses, "pauses", 0, "pause the primary's host this often for 250 ms; fail on an election or an error")
+	flag.DurationVar(&s.saturated, "saturated", 0, "saturate all cores for this long; fail on an election or an error")
+	flag.BoolVar(&s.footprint, "footprint", false, "measure the cost of an idle deployment of pgvigil for -idle")
 	flag.IntVar(&s.guideRuns, "n-guide", 3, "how often each fault is measured on Patroni with a guide's settings")
 	flag.IntVar(
 		&s.tightestRuns,
@@ -118,7 +124,7 @@ func run(ctx context.Context, s settings) error {
 		}
 		s.pgBin = bins[0]
 	}
-	if s.comparedStacks != "" || s.mixed != 0 || s.switchovers != 0 || s.throughput != 0 {
+	if s.comparedStacks != "" || s.countModes() > 0 {
 		return runOnStacks(ctx, s)
 	}
 	s.ttl = cmp.Or(s.ttl, 3*time.Second)

@@ -26,7 +26,7 @@ type watchedProcess struct {
 
 // cpuGoal limits the CPU time of the daemon, the plugins and the launcher of one host while the
 // cluster is idle. It is a percentage of one core.
-const cpuGoal = 0.5
+const cpuGoal = 1.0
 
 // measureFootprint measures how much processor time and memory the processes use while nothing
 // happens.

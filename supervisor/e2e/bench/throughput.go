@@ -19,7 +19,7 @@ func measureThroughput(ctx context.Context, s settings, st stack) error {
 	s.printHeader("durability", "target", "n", "median", "lowest", "highest", "share, %")
 	var reference float64
 	for _, durability := range []string{"async", "quorum"} {
-		st.options.Durability = durability
+		st.options.Durability, st.options.Cluster = durability, ""
 		err := s.withDeployment(ctx, st, durability, func(d *deployment.Deployment) error {
 			targets := []apps.Target{apps.HostList(d.Cluster), deployment.WriteTarget(), deployment.PooledTarget()}
 			rates, err := s.alternatePgbench(ctx, d, targets)
