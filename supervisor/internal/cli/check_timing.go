@@ -231,14 +231,14 @@ func (t *timing) addQuorumChecks(p core.Policy) {
 		"one lost heartbeat",
 		span("two heartbeats", 2*p.HeartbeatInterval()),
 		"<",
-		span("suspect_after", p.SuspectAfter),
+		span("suspect_after, or the probe", suspicionAfter(p)),
 		"the other members do not suspect a leader because of one lost heartbeat",
 	)
 	t.addCheck(
 		"probe before suspicion",
 		span("time until the probe + time for its answer", p.ProbeAfter()+p.ProbeGrace()),
 		"≤",
-		span("suspect_after", p.SuspectAfter),
+		span("suspect_after for a host that answers", p.SuspectBusyAfter()),
 		"the leader's PostgreSQL has time to answer before the other members suspect the leader",
 	)
 	t.addCheck(
@@ -248,6 +248,11 @@ func (t *timing) addQuorumChecks(p core.Policy) {
 		span("ttl − drift − fence margin", p.TTL-drift-p.FenceMargin()),
 		"a primary that cannot reach the DCS gets the promises of its standbys before it would be killed",
 	)
+}
+
+// suspicionAfter returns the time from the last heartbeat of a lost host until it is suspected.
+func suspicionAfter(p core.Policy) core.Span {
+	return max(p.SuspectAfter, p.ProbeAfter()+p.ProbeGrace())
 }
 
 // estimateFailover estimates how long the cluster has no primary when the primary's host is lost.
@@ -264,8 +269,7 @@ func (t *timing) estimateFailover(p core.Policy) {
 	}
 	if p.Quorum {
 		parts = []namedSpan{
-			{"the other members suspect the leader: suspect_after, or the probe",
-				max(p.SuspectAfter, p.ProbeAfter()+p.ProbeGrace())},
+			{"the other members suspect the leader: suspect_after, or the probe", suspicionAfter(p)},
 			{"the best member waits for ballots with more WAL, at most", p.BallotGrace()},
 			{"two writes to the DCS: a ballot and the takeover", 2 * commit},
 		}

@@ -23,7 +23,7 @@ func quorumAttributes() []Attribute {
 		{Name: "suspect_after", Type: Duration, Default: nanoseconds(800 * time.Millisecond),
 			Minimum: bound(300 * time.Millisecond), Maximum: bound(10 * time.Second),
 			Description: "How long the supervisor and the PostgreSQL of the primary may be silent " +
-				"before another member takes over."},
+				"before another member takes over. While the kernel of that host answers, they have at least 800 ms."},
 	}
 }
 

@@ -31,7 +31,25 @@ func (f *facts) supervisorSilence() (since Instant, patience Span) {
 	if h.At == 0 {
 		return f.s.LeaderSeen.At, max(f.p.TTL, f.leader.TTL)
 	}
-	return max(h.At, f.s.LeaderSeen.At), f.p.SuspectAfter
+	return max(h.At, f.s.LeaderSeen.At), f.allowedSilence()
+}
+
+// allowedSilence returns how long the processes of the leader may be silent.
+func (f *facts) allowedSilence() Span {
+	pr := f.o.Probe
+	if pr.Name == f.leader.Holder && pr.HostAnsweredAt != 0 && f.o.Now.Sub(pr.HostAnsweredAt) < f.p.ProbeGrace() {
+		return f.p.SuspectBusyAfter()
+	}
+	return f.p.SuspectAfter
+}
+
+// supervisorIsLate reports whether the leader's supervisor has missed a sign of life.
+func (f *facts) supervisorIsLate() bool {
+	since, patience := f.supervisorSilence()
+	if f.lastHeartbeat().At == 0 {
+		return f.o.Now.Sub(since) >= patience/3
+	}
+	return f.o.Now.Sub(since) >= f.p.ProbeAfter()
 }
 
 func (f *facts) supervisorSilent() bool {
@@ -43,7 +61,7 @@ func (f *facts) supervisorSilent() bool {
 // ago.
 func (f *facts) leaderDelivers() bool {
 	return receivesWAL(&f.pg) && f.pg.Upstream == f.leader.Holder &&
-		f.o.Now.Sub(f.pg.At.Add(-f.pg.Receiver.Silence)) < f.p.SuspectAfter
+		f.o.Now.Sub(f.pg.At.Add(-f.pg.Receiver.Silence)) < f.allowedSilence()
 }
 
 // probeUnansweredFor returns how long the leader's PostgreSQL has not answered the probes of this
@@ -169,6 +187,5 @@ func (f *facts) leaderInDoubt() bool {
 	if pgStandby.holds(f) && !receivesWAL(&f.pg) {
 		return true
 	}
-	since, patience := f.supervisorSilence()
-	return f.o.Now.Sub(since) >= patience/3
+	return f.supervisorIsLate()
 }

@@ -59,6 +59,8 @@ type Probe struct {
 	Name       string
 	Since      Instant
 	AnsweredAt Instant
+	// HostAnsweredAt is when the kernel of the host last accepted or refused a connection, or 0.
+	HostAnsweredAt Instant
 	// RefusedSince is the time since which the host has refused every connection to its
 	// supervisor's REST interface; 0 while it accepts them.
 	RefusedSince Instant

@@ -81,18 +81,19 @@ func wakeToElect(s State, o Observation, p Policy, at func(Instant)) {
 	if !hasQuorumDurability(o.View) || f.leader.Holder == p.Self.Name {
 		return
 	}
-	if since, patience := f.supervisorSilence(); o.Now.Sub(since) >= patience/3 {
+	if since, patience := f.supervisorSilence(); f.supervisorIsLate() {
 		at(since.Add(patience))
 	}
 	if pr := o.Probe; pr.Since != 0 {
 		at(max(pr.Since, pr.AnsweredAt).Add(p.ProbeGrace()))
 		at(max(pr.Since, pr.AnsweredAt).Add(p.TTL))
+		at(pr.HostAnsweredAt.Add(p.ProbeGrace()))
 		if pr.RefusedSince != 0 {
 			at(pr.RefusedSince.Add(p.AbsenceGrace()))
 		}
 	}
 	if receivesWAL(&f.pg) {
-		at(f.pg.At.Add(p.SuspectAfter - f.pg.Receiver.Silence))
+		at(f.pg.At.Add(f.allowedSilence() - f.pg.Receiver.Silence))
 	}
 	at(f.promisesOverAt())
 	if s.Operation.At != 0 {

@@ -128,8 +128,12 @@ func (p Policy) StreamGrace() Span { return max(p.TTL, 5*Second) }
 func (p Policy) HeartbeatInterval() Span { return 200 * Millisecond }
 
 // ProbeAfter is how long a leader's supervisor may be silent before the other members ask its
-// PostgreSQL for a sign of life.
-func (p Policy) ProbeAfter() Span { return p.SuspectAfter / 3 }
+// PostgreSQL for a sign of life. Heartbeats that arrive in time cause no probe.
+func (p Policy) ProbeAfter() Span { return max(p.SuspectAfter/3, p.HeartbeatInterval()*5/4) }
+
+// SuspectBusyAfter replaces SuspectAfter while the kernel of the leader's host answers. The host is
+// not lost then, and its processes may only be waiting for a processor.
+func (p Policy) SuspectBusyAfter() Span { return max(p.SuspectAfter, 800*Millisecond) }
 
 // ProbeGrace is how long PostgreSQL may take to answer a probe.
 func (p Policy) ProbeGrace() Span { return 300 * Millisecond }

@@ -76,6 +76,7 @@ func tell(t *testing.T, text string) string {
 //	born                 run until the new cluster is healthy, and print nothing
 //	open X SYSTEM        X has a running primary of that database system, without a supervisor so far
 //	quorum K MIN         durability is "quorum": K standbys acknowledge, at least MIN; before "born"
+//	suspect-after MS     set suspect_after on all members; after "quorum"
 //	failsafe             leaders go on without the DCS while all others promise; before "born"
 //	healthy N            run until one primary leads and all others stream, at most N seconds
 //	run N                run N seconds
@@ -88,6 +89,7 @@ func tell(t *testing.T, text string) string {
 //	kill-host X, boot X  switch the host off, switch it on again
 //	cut X, heal X        disconnect the host from all others and from the DCS, connect it again
 //	freeze X, thaw X     suspend the supervisor, resume it (PostgreSQL keeps running)
+//	starve X, feed X     no process on the host gets to run, but its kernel answers; they run again
 //	end X                end the supervisor, and do not restart it
 //	reinstall X          replace the operating system of a host that is switched off; the data directory stays
 //	restart X            restart the supervisor
@@ -223,6 +225,12 @@ func (w *world) arrange(c []string) (known bool, err error) {
 			return true, err
 		}
 		w.makeQuorum(k, least)
+	case "suspect-after":
+		ms, err := strconv.Atoi(c[1])
+		for _, n := range w.nodes {
+			n.policy.SuspectAfter = Span(ms) * Millisecond
+		}
+		return true, err
 	case "failsafe":
 		for _, n := range w.nodes {
 			n.policy.Failsafe = true
@@ -391,6 +399,8 @@ func (w *world) inflict(what string, n *node) error {
 		n.apart = ""
 	case "freeze", "thaw":
 		n.frozen = what == "freeze"
+	case "starve", "feed":
+		n.frozen, n.starved = what == "starve", what == "starve"
 	case "end":
 		n.frozen, n.gone = true, true
 	case "deaf", "mute", "hear":

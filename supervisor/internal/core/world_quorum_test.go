@@ -104,8 +104,11 @@ func (n *node) probe(w *world) {
 	if n.ears.probe.Name != who.Name {
 		n.ears.probe = Probe{Name: who.Name, Since: w.now}
 	}
-	if m := w.node(who.Name); w.linked(n, m) && m.pg.Running {
-		n.ears.probe.AnsweredAt = w.now
+	if m := w.node(who.Name); w.linked(n, m) {
+		n.ears.probe.HostAnsweredAt = w.now
+		if m.pg.Running && !m.starved {
+			n.ears.probe.AnsweredAt = w.now
+		}
 	}
 	switch m := w.node(who.Name); {
 	case !w.linked(n, m) || !m.gone:

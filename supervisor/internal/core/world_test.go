@@ -63,7 +63,9 @@ type node struct {
 	// host is disconnected from all others and from the DCS. With loseAnswers, the DCS applies the
 	// commits of this node, but the answers are lost.
 	up, frozen, cut, loseAnswers bool
-	defects                      defects
+	// starved says that no process gets to run, while the kernel works.
+	starved bool
+	defects defects
 	// patroni says that a Patroni runs on the host.
 	patroni bool
 	// refused says that PostgreSQL on other members refuses replication connections from this node.
@@ -423,10 +425,10 @@ func (w *world) report(n *node) *Postgres {
 	case !session:
 	case n.pg.Primary:
 		pg.Senders = w.senders(n)
-	case w.source(n) != nil:
+	case w.source(n) != nil && !w.node(up).starved:
 		pg.Receiver = &Receiver{Status: "streaming", Host: up, End: n.pg.WAL.End}
 		n.streamed = w.now
-	case up != "" && (w.node(up).deaf || w.node(up).mute) && w.now.Sub(n.streamed) < 5*Second:
+	case up != "" && (w.node(up).deaf || w.node(up).mute || w.node(up).starved) && w.now.Sub(n.streamed) < 5*Second:
 		pg.Receiver = &Receiver{Status: "streaming", Host: up, End: n.pg.WAL.End, Silence: w.now.Sub(n.streamed)}
 	}
 	return pg

@@ -19,6 +19,9 @@ const (
 	// probeEvery is the interval between two probes. probeTimeout is how long one probe may take.
 	probeEvery   = 150 * time.Millisecond
 	probeTimeout = 300 * time.Millisecond
+	// silentHostProbeEvery is the interval between two connections to a host that does not answer.
+	// TCP would repeat a lost SYN only after a second, so a short blackout would look like a long one.
+	silentHostProbeEvery = 50 * time.Millisecond
 )
 
 // prober asks the PostgreSQL of another member for a sign of life.
@@ -54,8 +57,14 @@ func (p *Peers) SetProbeTarget(peer *core.Peer) {
 	r.peer, r.state = *peer, core.Probe{Name: peer.Name, Since: p.Clock()}
 	r.grace = time.AfterFunc(time.Duration(p.ProbeGrace), p.wakeLoop)
 	target := net.JoinHostPort(peer.Host, strconv.Itoa(int(peer.Port)))
-	p.running.Go(func() { repeatProbe(ctx, func() { p.probePostgres(ctx, target) }) })
-	p.running.Go(func() { repeatProbe(ctx, func() { p.probeSupervisor(ctx, peer.Name) }) })
+	p.running.Go(func() { repeatProbe(ctx, probeEvery, func() { p.probePostgres(ctx, target) }) })
+	p.running.Go(func() {
+		repeatProbe(ctx, silentHostProbeEvery, func() {
+			if p.Clock().Sub(p.ProbeState().HostAnsweredAt) > core.Span(probeEvery-silentHostProbeEvery) {
+				p.running.Go(func() { p.probeSupervisor(ctx, peer.Name) })
+			}
+		})
+	})
 }
 
 // ProbeState returns what is known about the member that SetProbeTarget named.
@@ -65,9 +74,9 @@ func (p *Peers) ProbeState() core.Probe {
 	return p.prober.state
 }
 
-// repeatProbe calls do every probeEvery until ctx ends.
-func repeatProbe(ctx context.Context, do func()) {
-	ticker := time.NewTicker(probeEvery)
+// repeatProbe calls do once in every interval until ctx ends.
+func repeatProbe(ctx context.Context, interval time.Duration, do func()) {
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
 		do()
@@ -86,8 +95,8 @@ func (p *Peers) probePostgres(ctx context.Context, target string) {
 	}
 }
 
-// probeSupervisor connects to a member's supervisor once, and records whether the host refuses the
-// connection. No other result proves anything.
+// probeSupervisor connects to a member's supervisor once, and records whether the host accepts or
+// refuses the connection. The kernel does both, even if no process there gets to run.
 func (p *Peers) probeSupervisor(ctx context.Context, name string) {
 	p.mu.Lock()
 	c, _ := p.book.findContact(name)
@@ -102,13 +111,18 @@ func (p *Peers) probeSupervisor(ctx context.Context, name string) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	since := &p.prober.state.RefusedSince
+	if ctx.Err() != nil {
+		return
+	}
+	state, refused := &p.prober.state, errors.Is(err, syscall.ECONNREFUSED)
+	if err == nil || refused {
+		state.HostAnsweredAt = p.Clock()
+	}
 	switch {
-	case ctx.Err() != nil:
-	case !errors.Is(err, syscall.ECONNREFUSED):
-		*since = 0
-	case *since == 0:
-		*since = p.Clock()
+	case !refused:
+		state.RefusedSince = 0
+	case state.RefusedSince == 0:
+		state.RefusedSince = p.Clock()
 		p.wakeLoop()
 	}
 }

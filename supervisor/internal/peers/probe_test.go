@@ -227,7 +227,7 @@ func TestRefusedConnections(t *testing.T) {
 	at := supervisor.Addr().String()
 	p.SetMembers([]core.Versioned[core.Member]{{Rev: 1, Value: core.Member{Name: "b", API: at, Host: "127.0.0.1"}}})
 	p.SetProbeTarget(peer)
-	await(t, "answer", func() bool { return p.ProbeState().AnsweredAt != 0 })
+	await(t, "answers", func() bool { return p.ProbeState().AnsweredAt != 0 && p.ProbeState().HostAnsweredAt != 0 })
 	if since := p.ProbeState().RefusedSince; since != 0 {
 		t.Errorf("refused since %d by who takes connections", since)
 	}
@@ -236,6 +236,9 @@ func TestRefusedConnections(t *testing.T) {
 	await(t, "refusal", func() bool { return p.ProbeState().RefusedSince != 0 })
 	if since := p.ProbeState().RefusedSince; since < began {
 		t.Errorf("refused since %d, before %d", since, began)
+	}
+	if at := p.ProbeState().HostAnsweredAt; at < began {
+		t.Errorf("a refusal is no answer of the host: answered at %d, before %d", at, began)
 	}
 	supervisor, err = net.Listen("tcp", at)
 	if err != nil {

@@ -183,6 +183,7 @@ func (w *world) probePostgres(h *host, l *supervisor, name string) {
 // noteProbeResult records the result of a probe: whether PostgreSQL runs there, and whether the
 // supervisor there is gone.
 func (p *peers) noteProbeResult(now core.Instant, runs, gone bool) {
+	p.probe.HostAnsweredAt = now
 	if runs {
 		p.probe.AnsweredAt = now
 	}

@@ -37,7 +37,7 @@ func (w *world) makeQuorum() (members []string, adapt func(*core.Policy)) {
 		k = 2
 	}
 	least := w.rng.Intn(k + 1)
-	suspect := w.randomSpan(500*core.Millisecond, core.Second)
+	suspect := w.randomSpan(300*core.Millisecond, core.Second)
 	w.say("%d members, %d to acknowledge, at least %d, archive %t", len(members), k, least, w.hasArchive)
 	return members, func(p *core.Policy) {
 		p.Quorum, p.SyncStandbys, p.MinSync, p.SuspectAfter = true, k, least, suspect

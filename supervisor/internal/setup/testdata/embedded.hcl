@@ -11,6 +11,10 @@ cluster "demo" {
   # Each commit waits for a standby. A failover loses no acknowledged commit, and does not wait for
   # the end of the lease.
   durability = "quorum"
+
+  # The standbys replace a primary whose host is silent for this long. A pause of 250 ms is
+  # tolerated. Raise it if your virtual machines or your network pause for longer.
+  suspect_after = "400ms"
 }
 
 # The hosts prove their identity to each other with certificates. Each host signs its own
