@@ -140,7 +140,8 @@ func tell(t *testing.T, text string) string {
 //	wall X               other hosts cannot open new connections to PostgreSQL on X
 //	overload X           PostgreSQL on X has more clients than it can accept
 //	untested X           X has a release without self-tests
-//	mend X               end the last six
+//	backlog X            the standby X has a gigabyte of WAL to replay
+//	mend X               end the last seven
 //	from-files BOOL      expect that the history says that the last election trusted one disk, or not
 //	unreadable X         PostgreSQL on X cannot replay the last write, although it has received it
 //	lose-tail X          kill PostgreSQL on X, and its files lose the last write

@@ -16,6 +16,8 @@ type defects struct {
 	walled, overloaded bool
 	// untested says that the node has a release without self-tests.
 	untested bool
+	// backlog says that the standby reports much WAL that it has not replayed.
+	backlog bool
 }
 
 // setDefect performs a command that changes the defects of a node. It returns false for all other
@@ -35,6 +37,8 @@ func (n *node) setDefect(what string) bool {
 		d.overloaded = true
 	case "untested":
 		d.untested = true
+	case "backlog":
+		d.backlog = true
 	case "mend":
 		*d = defects{}
 	default:

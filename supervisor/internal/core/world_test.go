@@ -421,6 +421,9 @@ func (w *world) report(n *node) *Postgres {
 		n.workDone++
 	}
 	pg.WorkDone = n.workDone
+	if n.defects.backlog && n.pg.Upstream == "a" && w.source(n) != nil {
+		pg.LSN += 1 << 30
+	}
 	switch up := n.pg.Upstream; {
 	case !session:
 	case n.pg.Primary:
