@@ -40,8 +40,8 @@ var haproxies = map[string]HAProxy{
 		Replica: Section{Name: "replica", Check: "/replica?lag=16MB"},
 	},
 	"haproxy_tls.cfg": {
-		Cluster: uneven, Socket: socket, TLS: &CheckTLS{CAFile: caFile, ClientCert: clientPEM},
-		Primary: Section{Name: "writes", Check: "/primary"},
+		Cluster: uneven, Socket: socket, TLS: &CheckTLS{CAFile: caFile, ClientCert: clientPEM}, TTLSeconds: 30,
+		Primary: Section{Name: "writes", Check: "/primary", Pushed: true},
 		Replica: Section{Name: "reads", Check: "/replica?lag=16MB&tag_site=a+b%23c", Cut: true, Pushed: true},
 	},
 	"haproxy_unverified.cfg": {

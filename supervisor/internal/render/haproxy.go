@@ -75,8 +75,13 @@ func (h HAProxy) Any() string {
 // Fall returns how many health checks of the primary may fail in a row. The first begins within 2 s,
 // and each takes 2.2 s with its pause. They end before the leadership of a silent supervisor, which
 // lasts three quarters of the TTL at least. Each one also delays the reaction to a 503, so there are
-// at most ten.
-func (h HAProxy) Fall() int { return min(max((h.TTLSeconds*750-2000)/2200, 3), 10) }
+// at most ten. Without the plugin, only these checks find a lost host, so there are three.
+func (h HAProxy) Fall() int {
+	if !h.Primary.Pushed {
+		return 3
+	}
+	return min(max((h.TTLSeconds*750-2000)/2200, 3), 10)
+}
 
 // ManagedFileDir returns the directory of ManagedFile.
 func (h HAProxy) ManagedFileDir() string { return filepath.Dir(h.ManagedFile) }
@@ -164,7 +169,10 @@ listen {{.Primary.Name}}
     option redispatch 1
     # Time between two health checks: normally inter, while a server changes its state fastinter,
     # and for servers that are down downinter.
+{{- if .Primary.Pushed}}
     # fall: a supervisor that restarts answers late. So many checks are shorter than its leadership.
+    # On a host without pgvigil, only the checks find a new primary: write downinter 500ms fall 3.
+{{- end}}
 {{- if .TLS}}
     # check-ssl: the REST interface uses HTTPS.
 {{- if .TLS.ClientCert}}

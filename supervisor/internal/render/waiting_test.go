@@ -38,11 +38,11 @@ func TestConnectionsWait(t *testing.T) {
 	front, _ := listen()
 	dir := t.TempDir()
 	model := haproxies["haproxy.cfg"]
-	model.Socket, model.TTLSeconds = filepath.Join(dir, "admin"), 3600
+	model.Socket = filepath.Join(dir, "admin")
 	model.Members = []Member{{Name: "m1", Host: "127.0.0.1", Port: port, APIHost: "127.0.0.1", APIPort: mute}}
 	text, _, _ := strings.Cut(regexp.MustCompile(`(?m)^ +(chroot|user|group) .*$`).ReplaceAllString(model.String(), ""), "# Reads.")
 	start := func(replace ...string) (stop func()) {
-		replace = append(replace, " group postgres", "", "*:5000", front.Addr().String(), "127.0.0.1:1 ", closed.Addr().String()+" ")
+		replace = append(replace, " group postgres", "", "inter 2s fastinter", "inter 1h fastinter", "*:5000", front.Addr().String(), "127.0.0.1:1 ", closed.Addr().String()+" ")
 		haproxy := exec.Command(program("haproxy"), "-db", "-f", write(t, "haproxy.cfg", text, replace...))
 		if err := haproxy.Start(); err != nil {
 			t.Fatal(err)
