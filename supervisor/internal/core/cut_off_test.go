@@ -40,7 +40,7 @@ func TestCutOff(t *testing.T) {
 	}
 }
 
-// Ensure the routers learn that their host cannot connect to the primary, and that this is over.
+// Ensure the routers learn that only their host cannot connect to the primary.
 func TestPrimaryBlocked(t *testing.T) {
 	w := newWorld("a", "b", "c")
 	w.makeQuorum(1, 1)
@@ -48,19 +48,21 @@ func TestPrimaryBlocked(t *testing.T) {
 		n.policy.Routers = true
 	}
 	w.run(20*Second, w.healthy)
+	a, b, c := w.node("a"), w.node("b"), w.node("c")
 	for _, step := range []struct {
-		commands []string
-		want     bool
-	}{{[]string{"overload", "wall"}, true}, {[]string{"mend"}, false}} {
-		for _, command := range step.commands {
-			if err := w.inflict(command, w.node("a")); err != nil {
-				t.Fatal(err)
-			}
-		}
+		name string
+		play func()
+		want bool
+	}{
+		{"firewall on b", func() { b.defects.walledIn = true }, true},
+		{"no DCS", func() { w.dcs.down = true }, false},
+		{"repair", func() { w.dcs.down, b.defects = false, defects{} }, false},
+		{"overload of a", func() { a.defects = defects{overloaded: true, walled: true} }, false},
+	} {
+		step.play()
 		w.run(10*Second, nil)
-		own, other := w.node("a").state.Routed, w.node("b").state.Routed
-		if w.primary() != "a" || own.PrimaryBlocked || other.PrimaryBlocked != step.want {
-			t.Errorf("after %s: %s leads, a has the routes %+v, b has %+v", step.commands, w.primary(), own, other)
+		if w.primary() != "a" || b.state.Routed.PrimaryBlocked != step.want || c.state.Routed.PrimaryBlocked {
+			t.Errorf("%s: %q leads, b has the routes %+v, c has %+v", step.name, w.primary(), b.state.Routed, c.state.Routed)
 		}
 	}
 }

@@ -383,9 +383,9 @@ func (f *facts) tellRouters() Plan {
 		case told.OwnRole == RolePrimary && !f.isOpenLeader():
 			r := f.withoutLocalPrimary(*told)
 			return Plan{{Kind: ActRoute, Epoch: r.Epoch, Routes: &r}}
-		case told.CutOff != f.isCutOff():
+		case told.CutOff != f.isCutOff(), told.PrimaryBlocked:
 			r := *told
-			r.CutOff = f.isCutOff()
+			r.CutOff, r.PrimaryBlocked = f.isCutOff(), false
 			return Plan{{Kind: ActRoute, Epoch: r.Epoch, Routes: &r}}
 		case told.Primary == nil || !f.inForce() || f.o.Now.Sub(f.s.RoutedAt) < routeEvery:
 			return nil
@@ -418,7 +418,7 @@ func (f *facts) currentRoutes() Routes {
 		switch {
 		case !alive || m.Value.Status != StatusRunning:
 		case leads && m.Value.Job != string(ActStop):
-			r.Primary, r.PrimaryBlocked = &e, f.isBlockedFrom(e.Name)
+			r.Primary, r.PrimaryBlocked = &e, f.isBlockedFrom(m.Value)
 		case m.Value.Role == RoleStandby && m.Value.Tags["noloadbalance"] != "true":
 			r.Replicas = append(r.Replicas, e)
 		}

@@ -113,9 +113,17 @@ func (f *facts) failedConnections() (out []FailedConnection) {
 	return out
 }
 
-// isBlockedFrom reports whether no client on this host could connect to the PostgreSQL of a member.
-func (f *facts) isBlockedFrom(name string) bool {
-	return slices.ContainsFunc(f.failedConnections(), func(c FailedConnection) bool { return c.Name == name && c.Blocked })
+// isBlockedFrom reports whether this host cannot connect to the PostgreSQL of a member, while another
+// host can. If none can, that PostgreSQL has a defect or too many clients, and no host would serve better.
+func (f *facts) isBlockedFrom(server Member) bool {
+	if !slices.ContainsFunc(f.failedConnections(), func(c FailedConnection) bool { return c.Name == server.Name && c.Blocked }) {
+		return false
+	}
+	return slices.ContainsFunc(f.view.Members, func(x Versioned[Member]) bool {
+		m := x.Value
+		tests := m.Name != f.p.Self.Name && m.Streaming && f.memberAlive(m.Name)
+		return tests && !m.failedConnectionTo(server.Name, func() string { return server.Postmaster }).Blocked
+	})
 }
 
 // failedConnectionTo returns why this member cannot connect to the present server of another

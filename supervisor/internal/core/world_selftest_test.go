@@ -16,6 +16,8 @@ type defects struct {
 	walled, overloaded bool
 	// untested says that the node has a release without self-tests.
 	untested bool
+	// walledIn says that this host cannot open new connections to the PostgreSQL of other hosts.
+	walledIn bool
 	// backlog says that the standby reports much WAL that it has not replayed.
 	backlog bool
 }
@@ -62,7 +64,7 @@ func (w *world) selfTest(n *node) SelfTest {
 		test.Defect, test.RestartCures = Defect{DefectLogin, "a new login fails"}, true
 	}
 	for _, m := range w.nodes {
-		if m != n && m.defects.walled {
+		if m != n && (m.defects.walled || d.walledIn) {
 			c := FailedConnection{m.name, w.view().Member(m.name).Value.Postmaster, "no answer", true}
 			test.Failed = append(test.Failed, FailedSince{c, w.now})
 		}
