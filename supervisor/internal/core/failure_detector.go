@@ -43,13 +43,14 @@ func (f *facts) allowedSilence() Span {
 	return f.p.SuspectAfter
 }
 
-// supervisorIsLate reports whether the leader's supervisor has missed a sign of life.
+// supervisorIsLate reports whether the leader's supervisor has missed a sign of life. A renewal does
+// not excuse a missing heartbeat, because only the heartbeat's timer wakes the loop.
 func (f *facts) supervisorIsLate() bool {
-	since, patience := f.supervisorSilence()
-	if f.lastHeartbeat().At == 0 {
-		return f.o.Now.Sub(since) >= patience/3
+	if h := f.lastHeartbeat(); h.At != 0 {
+		return f.o.Now.Sub(h.At) >= f.p.ProbeAfter()
 	}
-	return f.o.Now.Sub(since) >= f.p.ProbeAfter()
+	since, patience := f.supervisorSilence()
+	return f.o.Now.Sub(since) >= patience/3
 }
 
 func (f *facts) supervisorSilent() bool {

@@ -31,3 +31,19 @@ func TestAbandonedInSpiteOfALateRenewal(t *testing.T) {
 		}
 	}
 }
+
+// Ensure the probes begin when the timer of the heartbeats fires, also if a renewal came after the last
+// heartbeat. Nothing else would wake the loop.
+func TestRenewalDoesNotDelayProbes(t *testing.T) {
+	at, p := Instant(10*Second), genPolicy()
+	v := &View{
+		Epoch:  Versioned[EpochRecord]{EpochRecord{Epoch: 1}, 1},
+		Leader: Versioned[Leader]{Leader{Holder: "b", Epoch: 1, TTL: 30 * Second}, 3},
+	}
+	o := Observation{Now: at.Add(p.ProbeAfter()), View: v}
+	o.Heard = []Heard{{Name: "b", At: at, Heartbeat: Heartbeat{Name: "b", Epoch: 1, Open: true}}}
+	s := State{LeaderSeen: Seen{Rev: 3, At: at.Add(150 * Millisecond)}}
+	if !gatherFacts(s, o, p).leaderInDoubt() {
+		t.Error("the leader is not in doubt")
+	}
+}

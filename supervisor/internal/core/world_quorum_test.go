@@ -34,6 +34,7 @@ func (w *world) speak() {
 		}
 		n.probe(w)
 		n.alone(w)
+		n.noticeSilence(w)
 		b, ok := HeartbeatToSend(n.state, n.o, n.policy)
 		if !ok {
 			continue
@@ -71,6 +72,16 @@ func (n *node) alone(w *world) {
 		last = max(last, h.Answered)
 	}
 	if last != 0 && w.now == last.Add(n.policy.AloneAfter()/step*step+step) {
+		n.wake = w.now
+	}
+}
+
+// noticeSilence wakes a standby whose leader has missed a heartbeat.
+func (n *node) noticeSilence(w *world) {
+	if !n.policy.Quorum || n.o.View == nil {
+		return
+	}
+	if last := n.ears.heard[n.o.View.Leader.Value.Holder].At; last != 0 && w.now == last.Add(n.policy.ProbeAfter()/step*step+step) {
 		n.wake = w.now
 	}
 }
