@@ -195,7 +195,8 @@ newer_routers() {
     newer=$(contrib/lab/routers13.sh)
     [[ $(haproxy -v) == "$("$newer/haproxy" -v)" ]] || PGVIGIL_TEST_HAPROXY=$newer/haproxy \
         PGVIGIL_TEST_KEEPALIVED=$newer/keepalived PGVIGIL_TEST_PGBOUNCER=$newer/pgbouncer \
-        run -p 2 -timeout 15m -run 'Conformance|Switchover|Failover|Traffic|Lag|Restart' ./plugins/{haproxy,keepalived,pgbouncer}
+        run -p 2 -timeout 15m -run 'Conformance|Switchover|Failover|Traffic|Lag|Restart|CutWhile|SlowHandshake|ConnectionsWait' \
+        ./plugins/{haproxy,keepalived,pgbouncer} ./supervisor/internal/render
 }
 
 race() {

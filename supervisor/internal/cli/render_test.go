@@ -139,7 +139,7 @@ func TestRenderFollowsTheBlocks(t *testing.T) {
 			[]string{"Only the health checks change these"}},
 		{haproxy, "haproxy", []string{"socket /run/a.sock ", "listen writes\n", "listen reads\n", "/replica?lag=8MB&tag_site=a+b\n"},
 			[]string{"router", "on-marked-down shutdown-sessions\n"}},
-		{managedFile, "haproxy", []string{"# Writes: see /etc/haproxy/conf.d/x.cfg", "-f /etc/haproxy/conf.d\""},
+		{managedFile, "haproxy", []string{"# Writes: see /etc/haproxy/conf.d/x.cfg", "-f /etc/haproxy/conf.d\n"},
 			[]string{"10.0.0.1", "listen primary"}},
 		{managedFile, "pgbouncer", []string{"\n* = host=127.0.0.1 port=5999\n"}, nil},
 		{"", "haproxy --member standby=db2:5433 --member x=fd00::7 --member y=[fd00::8]:6000",

@@ -101,6 +101,10 @@ func (m Member) CheckAddress() string {
 const haproxyText = `# /etc/haproxy/haproxy.cfg for the cluster "{{.Name}}".
 # The file is the same on every host with HAProxy.
 # Check the file with: haproxy -c -f /etc/haproxy/haproxy.cfg
+# After a reload, pgvigil reaches the old sessions only through the master socket (master_sockets).
+# On Debian, write this line into /etc/default/haproxy and restart HAProxy:
+#   EXTRAOPTS="-S /run/haproxy-master.sock,mode,660,group,{{.User}}"
+# On RHEL, the variable is OPTIONS in /etc/sysconfig/haproxy.
 # If SELinux is enforcing, allow HAProxy to use these ports: setsebool -P haproxy_connect_any on
 {{- if .Suggest}}
 #
@@ -111,6 +115,7 @@ const haproxyText = `# /etc/haproxy/haproxy.cfg for the cluster "{{.Name}}".
 #     replica_backend = "{{.Replica.Name}}"
 #     max_lag         = "16MB"
 #     write_address   = "127.0.0.2:5000"
+#     master_sockets  = ["/run/haproxy-master.sock"]
 #   }
 {{- end}}
 
@@ -147,13 +152,14 @@ defaults
 {{- if .ManagedFile}}
 
 # Writes{{with .Replica.Name}} and reads{{end}}: see {{.ManagedFile}}.
-# pgvigil's plugin writes that file. HAProxy must load its directory too. On Debian, write this line
-# into /etc/default/haproxy: EXTRAOPTS="-S /run/haproxy-master.sock -f {{.ManagedFileDir}}"
+# pgvigil's plugin writes that file. HAProxy must load its directory too. Add this to the options
+# above: -f {{.ManagedFileDir}}
 {{- else}}
 
 # Writes. Only the primary is up here.
 listen {{.Primary.Name}}
     bind {{.Any}}:5000
+{{- if .Primary.Cut}}{{template "filter"}}{{end}}
     # pgvigil's plugin tries a connection to this address every few seconds. Do not log it.
     tcp-request content set-log-level silent if { dst 127.0.0.2 }
 {{- if not .DynamicServers}}
@@ -187,7 +193,7 @@ listen {{.Primary.Name}}
     default-server inter 2s fastinter 200ms downinter {{.Primary.DownInterval}} fall {{.Fall}} rise 2
 {{- if .Primary.Cut}} on-marked-down shutdown-sessions{{end}}{{template "tls" .}}
     # The servers must have the same names as the members in pgvigil list.
-{{- template "servers" .}}
+{{- range .Members}}{{template "server" .}}{{end}}
 {{- if not .DynamicServers}}
 
 # While there is no primary, new connections wait here for 10 s at most. The server no-primary
@@ -216,6 +222,7 @@ backend {{.Primary.Name}}_waiting
 {{- end}}
 listen {{.Replica.Name}}
     bind {{.Any}}:5001
+{{- if .Replica.Cut}}{{template "filter"}}{{end}}
     balance leastconn
     option httpchk OPTIONS {{.Replica.Check}}
     http-check expect status 200
@@ -225,7 +232,9 @@ listen {{.Replica.Name}}
 {{- end}}
     default-server inter 2s fastinter 200ms downinter {{.Replica.DownInterval}} fall 3 rise 2
 {{- if .Replica.Cut}} on-marked-down shutdown-sessions{{end}}{{template "tls" .}}
-{{- template "servers" .}}
+    # tcp-ut ends a session whose query does not arrive, because the standby's host is lost. It has no
+    # effect in default-server.
+{{- range .Members}}{{template "server" .}} tcp-ut 20s{{end}}
 {{- end}}
 
 # Statistics for people and for Prometheus on this host. For other hosts, write {{.Any}}:7000, and
@@ -244,10 +253,16 @@ listen statistics
     stats uri /
     stats refresh 5s
     # stats auth USER:PASSWORD
-{{define "servers"}}
-{{- range .Members}}
+{{define "server"}}
     server {{.Name}} {{.Address}} check {{with .CheckAddress}}addr {{.}} {{end}}port {{.APIPort}}
 {{- end}}
+{{- define "filter"}}
+    # Without a filter, HAProxy 3.0 never closes a session that it cuts while the session still connects
+    # to its server. This filter limits nothing in practice.
+.if version_atleast(2.7)
+    filter bwlim-in unlimited default-limit 1g default-period 10ms
+    tcp-request content set-bandwidth-limit unlimited
+.endif
 {{- end}}
 {{- define "tls"}}
 {{- with .TLS}} check-ssl {{if .CAFile}}verify required ca-file {{.CAFile}}{{else}}verify none{{end}}{{with .ClientCert}} crt {{.}}{{end}}{{end}}

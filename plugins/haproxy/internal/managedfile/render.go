@@ -43,6 +43,9 @@ func (c Config) renderFile(members Members) []byte {
 			server += " on-marked-down shutdown-sessions"
 		}
 		fmt.Fprintf(&b, sectionFormat, s.Name, s.Bind, s.Check, server)
+		if s.CutSessions {
+			b.WriteString(cutFilter)
+		}
 		if s.NoRetries {
 			b.WriteString("    retries 0\n")
 		}
@@ -66,6 +69,14 @@ listen %s
     option httpchk OPTIONS %s
     http-check expect status 200
     default-server init-addr last,libc,none %s
+`
+
+// cutFilter limits nothing in practice. Without a filter, HAProxy 3.0 never closes a session that it
+// cuts while the session still connects to its server.
+const cutFilter = `.if version_atleast(2.7)
+    filter bwlim-in unlimited default-limit 1g default-period 10ms
+    tcp-request content set-bandwidth-limit unlimited
+.endif
 `
 
 // parseMembers returns the members that the content of a file lists.

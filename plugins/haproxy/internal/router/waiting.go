@@ -48,7 +48,7 @@ func (r *Router) adviseWaiting(ctx context.Context) []*pluginv1.Diagnostic {
 		found = append(found, sdk.Warnf(sdk.Path(),
 			fmt.Sprintf("HAProxy behind %s refuses new connections while there is no primary, instead of letting them wait", i.socket),
 			"Write haproxy.cfg again with pgvigil render haproxy, and reload HAProxy. Then add write_address = "+
-				"\"127.0.0.2:5000\" to router \"haproxy\"."))
+				"\"127.0.0.2:5000\" to router \"haproxy\", and master_sockets as the head of haproxy.cfg says."))
 	}
 	return found
 }

@@ -97,6 +97,8 @@ router "haproxy" {
   replica_backend = "replica"
   max_lag         = "16MB"
   write_address   = "127.0.0.2:5000"
+  # The head of haproxy.cfg says how HAProxy gets this socket.
+  master_sockets = ["/run/haproxy-master.sock"]
 }
 
 # pgvigil render keepalived prints the keepalived.conf that belongs to this block.
