@@ -231,6 +231,14 @@ func TestOneOfTwoDoesNotRun(t *testing.T) {
 		if healthy, message := r.health(t); !healthy {
 			t.Errorf("health with both: %s", message)
 		}
+
+		for i, b := range []*bouncer{dead, alive} {
+			b.server.stop(t, syscall.SIGKILL)
+			answer, err := r.base.Health(within(t), &pluginv1.HealthRequest{})
+			if blocked := answer != nil && answer.PassesClients != nil && !answer.GetPassesClients(); err != nil || blocked != (i == 1) {
+				t.Errorf("%d of 2 are dead: %v, %v", i+1, answer, err)
+			}
+		}
 	})
 }
 

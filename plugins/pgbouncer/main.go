@@ -27,7 +27,10 @@ func newPlugin() sdk.Plugin {
 		Validate:     r.Validate,
 		Configure:    r.Configure,
 		Health:       r.Health,
-		Stop:         r.Stop,
-		Router:       r,
+
+		PassesClients: r.PassesClients,
+
+		Stop:   r.Stop,
+		Router: r,
 	}
 }

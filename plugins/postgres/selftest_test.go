@@ -3,8 +3,11 @@
 package main
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -79,22 +82,40 @@ func TestSelfTest(t *testing.T) {
 	})
 }
 
-// Ensure a self-test finds a postmaster that cannot start processes.
-func TestSelfTestFindsForkFailure(t *testing.T) {
+// Ensure a self-test finds a postmaster that cannot start processes, and a primary that is read-only.
+func TestSelfTestWarns(t *testing.T) {
 	eachVersion(t, func(t *testing.T, bin string) {
 		a, b := pair(t, bin)
 		req := &pluginv1.SelfTestRequest{Self: a.peer(), Leader: "alpha", Thorough: true}
 		found, err := a.client().SelfTest(within(t), req)
 		must(t, "self-test", err)
-		pid := int(found.GetPostmasterPid())
+		pid := fmt.Sprint(found.GetPostmasterPid())
+		process, err := os.Stat("/proc/" + pid)
+		must(t, "postmaster", err)
+		limitProcesses := func(soft string) {
+			// Without CAP_SYS_RESOURCE, only the same user may do this.
+			command := exec.Command("prlimit", "--pid", pid, "--nproc="+soft+":")
+			if owner := process.Sys().(*syscall.Stat_t); os.Geteuid() == 0 {
+				command.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: owner.Uid, Gid: owner.Gid}}
+			}
+			must(t, "prlimit", command.Run())
+		}
 		var usual unix.Rlimit
-		must(t, "limit", unix.Prlimit(pid, unix.RLIMIT_NPROC, nil, &usual))
-		must(t, "limit", unix.Prlimit(pid, unix.RLIMIT_NPROC, &unix.Rlimit{Cur: 1, Max: usual.Max}, nil))
+		must(t, "limit", unix.Getrlimit(unix.RLIMIT_NPROC, &usual))
+		limitProcesses("1")
 		found, err = a.client().SelfTest(within(t), req)
-		must(t, "limit", unix.Prlimit(pid, unix.RLIMIT_NPROC, &usual, nil))
+		limitProcesses(fmt.Sprint(usual.Cur))
 		must(t, "self-test", err)
 		if !found.GetOverloaded() || !strings.Contains(strings.Join(found.GetWarnings(), ""), "could not fork") {
 			t.Errorf("self-test: %v", found)
+		}
+
+		a.mustSQL(t, "ALTER SYSTEM SET default_transaction_read_only = on")
+		a.mustSQL(t, "SELECT pg_reload_conf()")
+		found, err = a.client().SelfTest(within(t), req)
+		must(t, "self-test", err)
+		if !strings.Contains(strings.Join(found.GetWarnings(), ""), "default_transaction_read_only") {
+			t.Errorf("self-test of a read-only primary: %v", found)
 		}
 		b.stop(t, 0)
 		a.stop(t, 0)

@@ -9,4 +9,6 @@ type RouterReport struct {
 	Problem string `json:"problem,omitempty"`
 	// Blocked says that the router has passed no clients on this host for some time.
 	Blocked bool `json:"blocked,omitempty"`
+	// Passing says that the router is known to have passed clients on this host for some time.
+	Passing bool `json:"passing,omitempty"`
 }

@@ -143,7 +143,8 @@ func pluginStatus(h *pluginhost.Host) []status.Plugin {
 		out = append(out, status.Plugin{
 			Name: s.Name, Kind: string(s.Kind), Version: s.Version, PID: s.PID, Up: s.Up && s.Configured,
 			Healthy: s.Up && s.Configured && s.Healthy, Restarts: s.Restarts, Message: s.Message, Remark: s.Remark,
-			Servers: s.Servers, ServersAnswering: s.ServersAnswering, Voters: s.Voters, Blocked: s.Blocked,
+			Servers: s.Servers, ServersAnswering: s.ServersAnswering, Voters: s.Voters,
+			Blocked: s.Blocked, Passing: s.Passing,
 		})
 	}
 	return out

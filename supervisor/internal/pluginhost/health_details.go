@@ -30,4 +30,11 @@ func (s *Status) takeDetails(answer *pluginv1.HealthResponse, now time.Time) {
 		s.blockedSince = now
 	}
 	s.Blocked = !s.blockedSince.IsZero() && now.Sub(s.blockedSince) >= blockedAfter
+	switch {
+	case !answer.GetPassesClients():
+		s.passingSince = time.Time{}
+	case s.passingSince.IsZero():
+		s.passingSince = now
+	}
+	s.Passing = !s.passingSince.IsZero() && now.Sub(s.passingSince) >= blockedAfter
 }

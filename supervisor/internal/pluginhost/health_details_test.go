@@ -13,14 +13,14 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
 )
 
-// TestBlockedRouter ensures that a router counts as blocked only after three checks in a row.
+// TestBlockedRouter ensures that a router counts as blocked or passing only after three checks in a row.
 func TestBlockedRouter(t *testing.T) {
 	var s Status
 	no, yes := proto.Bool(false), proto.Bool(true)
-	for i, passes := range []*bool{nil, no, no, yes, no, no, nil, no, no, no, yes} {
+	for i, passes := range []*bool{nil, no, no, yes, no, no, nil, no, no, no, yes, yes, yes, no} {
 		s.takeDetails(&pluginv1.HealthResponse{PassesClients: passes}, time.Unix(1, 0).Add(time.Duration(i)*healthInterval))
-		if s.Blocked != (i == 9) {
-			t.Errorf("after check %d, blocked is %t", i, s.Blocked)
+		if s.Blocked != (i == 9) || s.Passing != (i == 12) {
+			t.Errorf("after check %d, blocked is %t and passing is %t", i, s.Blocked, s.Passing)
 		}
 	}
 }

@@ -33,7 +33,8 @@ type Status struct {
 	Servers, ServersAnswering int
 	// Voters are the servers that vote in a DCS, if the plugin knows them.
 	Voters []dcsdata.Voter
-	// Blocked says that a router has passed no clients for some time.
-	Blocked      bool
-	blockedSince time.Time
+	// Blocked says that a router has passed no clients for some time. Passing says that it has passed
+	// them for as long.
+	Blocked, Passing           bool
+	blockedSince, passingSince time.Time
 }

@@ -17,7 +17,7 @@ func RouterReports(plugins []Plugin) []core.RouterReport {
 		if p.Kind != KindRouter {
 			continue
 		}
-		r := core.RouterReport{Name: p.Name, Blocked: p.Blocked}
+		r := core.RouterReport{Name: p.Name, Blocked: p.Blocked, Passing: p.Passing}
 		if !p.Healthy {
 			r.Problem = fmt.Sprintf("%.500s", cmp.Or(p.Message, "no answer"))
 		}

@@ -140,8 +140,9 @@ type Plugin struct {
 	Servers, ServersAnswering int
 	// Voters are the servers that vote in a DCS, if the plugin knows them.
 	Voters []dcsdata.Voter
-	// Blocked says that a router has passed no clients for some time.
-	Blocked bool
+	// Blocked says that a router has passed no clients for some time. Passing says that it has passed
+	// them for as long.
+	Blocked, Passing bool
 }
 
 // Watchdog is the state of /dev/watchdog.

@@ -187,7 +187,7 @@ func (s *Service) poolerProblem(*net.Interface) string {
 	if s.poolerError == nil {
 		return ""
 	}
-	return fmt.Sprintf("PgBouncer does not answer, so %s avoids this host: %v: start PgBouncer, or correct "+
+	return fmt.Sprintf("PgBouncer does not answer, so %s prefers other hosts: %v: start PgBouncer, or correct "+
 		"pgbouncer_address", s.body.VIP, s.poolerError)
 }
 

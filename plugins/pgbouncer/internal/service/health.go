@@ -23,7 +23,9 @@ func (r *Router) Health(ctx context.Context) (bool, string) {
 	defer cancel()
 	s := r.takeSnapshot()
 	var problems []string
-	for _, err := range callInParallel(s.instances, func(i *instance) error { return s.checkInstance(ctx, i) }) {
+	errs := callInParallel(s.instances, func(i *instance) error { return s.checkInstance(ctx, i) })
+	r.noneRuns.Store(len(errs) > 0 && !slices.ContainsFunc(errs, func(err error) bool { return !console.IsNotListening(err) }))
+	for _, err := range errs {
 		if err != nil {
 			problems = append(problems, err.Error())
 		}
@@ -32,6 +34,13 @@ func (r *Router) Health(ctx context.Context) (bool, string) {
 		return false, strings.Join(problems, "; ")
 	}
 	return true, fmt.Sprintf("PgBouncers that answer and can be paused: %d", len(s.instances))
+}
+
+// PassesClients reports whether a PgBouncer ran at the last health check. Only that none ran is known to
+// stop all clients.
+func (r *Router) PassesClients() (passes, known bool) {
+	none := r.noneRuns.Load()
+	return !none, none
 }
 
 // checkInstance returns what is wrong with a PgBouncer, or what would prevent a pause.

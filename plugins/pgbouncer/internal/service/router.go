@@ -38,6 +38,9 @@ type Router struct {
 	stateDir      string
 	cancelRunning context.CancelFunc // cancels the running Pause
 	examine       bool               // the plugin only examines its surroundings
+
+	// noneRuns says that the last health check found no PgBouncer running.
+	noneRuns atomic.Bool
 }
 
 // New returns a router without a configuration.

@@ -63,8 +63,17 @@ func (t *Tester) trySession(ctx context.Context, s Subject, complete bool) findi
 	if slots, others := number(0)-number(1)-number(2), number(3)-1; others >= slots {
 		return slotsInUse
 	}
+	if s.Self.Name == s.Leader {
+		if row, err := conn.QueryRow(ctx, readOnlySQL); err == nil && row[0] == "t" {
+			return finding{text: "default_transaction_read_only is on, so the primary refuses ordinary writes"}
+		}
+	}
 	return finding{}
 }
+
+// readOnlySQL reads the files, because pgvigil's own sessions override the setting.
+const readOnlySQL = `SELECT coalesce(bool_or(setting::boolean), false) FROM pg_show_all_file_settings()
+ WHERE lower(name) = 'default_transaction_read_only' AND applied`
 
 var slotsInUse = finding{text: "all connection slots are in use, so PostgreSQL refuses new clients (max_connections)"}
 

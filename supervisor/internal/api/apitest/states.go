@@ -86,11 +86,13 @@ func etcdOn(s *snap, down string, hosts ...string) {
 // routerOn gives each member a router that passes clients only on the named members.
 func routerOn(s *snap, router string, passing ...string) {
 	s.Plugins = append(s.Plugins, status.Plugin{
-		Name: router, Kind: status.KindRouter, Up: true, Healthy: true, Blocked: !slices.Contains(passing, s.Name),
+		Name: router, Kind: status.KindRouter, Up: true, Healthy: true,
+		Blocked: !slices.Contains(passing, s.Name), Passing: slices.Contains(passing, s.Name),
 	})
 	for i := range s.View.Members {
 		m := &s.View.Members[i].Value
-		m.Routers = append(m.Routers, core.RouterReport{Name: router, Blocked: !slices.Contains(passing, m.Name)})
+		passes := slices.Contains(passing, m.Name)
+		m.Routers = append(m.Routers, core.RouterReport{Name: router, Blocked: !passes, Passing: passes})
 	}
 }
 
@@ -272,6 +274,10 @@ func criticalStates() []State {
 		{
 			Name: "nobody holds the address", Recent: true, Change: func(s *snap) { routerOn(s, "keepalived") },
 			Codes: codes(health.NoRoute), Says: "keepalived passes no clients on mdw, standby or standby1", Pages: []string{noRoute},
+		},
+		{
+			Name: "two hosts hold the address", Recent: true, Change: func(s *snap) { routerOn(s, "keepalived", "mdw", "standby1") },
+			Codes: codes(health.NoRoute), Says: "mdw and standby1 have the virtual address", Pages: []string{noRoute},
 		},
 		{
 			Name: "no HAProxy has a route", Recent: true,

@@ -35,7 +35,25 @@ func (c cluster) findInRouters() []Finding {
 			})
 		}
 	}
+	if holders := c.addressHolders(); len(holders) > 1 {
+		out = append(out, Finding{
+			Code: NoRoute, Sentence: phrase.Join(holders, "and") + " have the virtual address at the same time",
+			Advice:  "Let VRRP (IP protocol 112) pass between the hosts, and compare their keepalived.conf.",
+			Command: "pgvigil render firewalld", Page: "runbooks.md#pgvigilnoroute",
+		})
+	}
 	return out
+}
+
+// addressHolders returns the live members that have had the virtual address for some time.
+func (c cluster) addressHolders() (holders []string) {
+	for _, m := range c.members() {
+		holds := slices.ContainsFunc(c.routersOf(m), func(r core.RouterReport) bool { return r.Name == "keepalived" && r.Passing })
+		if holds && (m.Name == c.Name || !c.isSilent(m.Name)) {
+			holders = append(holders, m.Name)
+		}
+	}
+	return holders
 }
 
 func (c cluster) routersOf(m core.Member) []core.RouterReport {
