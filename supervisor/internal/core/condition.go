@@ -222,12 +222,13 @@ var (
 	checkpointed       = &condition{"checkpoint before the handover made", func(f *facts) bool {
 		return f.s.Operation.Checkpointed || !f.mayTry(ActCheckpoint) || f.cannotCheckpoint()
 	}}
-	caughtUp        = &condition{"candidate caught up", (*facts).candidateCaughtUp}
-	handoverBegun   = &condition{"handover begun", func(f *facts) bool { return f.op.Begun }}
-	clientsHeld     = &condition{"poolers hold clients back", (*facts).clientsHeld}
-	restartsInPlace = &condition{"leader restarts PostgreSQL in place", (*facts).leaderRestartsInPlace}
-	restartDue      = &condition{"PostgreSQL here is the next to restart", (*facts).restartDue}
-	poolerStuck     = &condition{"a pooler cannot hold clients back", func(f *facts) bool { return f.poolerStuck() != "" }}
+	caughtUp          = &condition{"candidate caught up", (*facts).candidateCaughtUp}
+	handoverBegun     = &condition{"handover begun", func(f *facts) bool { return f.op.Begun }}
+	stopAwaitsPoolers = &condition{"stop waits for poolers", (*facts).stopAwaitsPoolers}
+	clientsHeld       = &condition{"poolers hold clients back", (*facts).clientsHeld}
+	restartsInPlace   = &condition{"leader restarts PostgreSQL in place", (*facts).leaderRestartsInPlace}
+	restartDue        = &condition{"PostgreSQL here is the next to restart", (*facts).restartDue}
+	poolerStuck       = &condition{"a pooler cannot hold clients back", func(f *facts) bool { return f.poolerStuck() != "" }}
 )
 
 // pgKnown reports whether there is a current report about PostgreSQL. A report from before the end

@@ -2,6 +2,11 @@
 
 package core
 
+import (
+	"fmt"
+	"slices"
+)
+
 // During a handover, the poolers of all hosts hold the transactions of clients back, so that
 // clients wait instead of failing. The leader writes the operation into its record. The other
 // members tell their poolers and confirm it in their records. Then the leader stops PostgreSQL. The
@@ -30,12 +35,29 @@ func (f *facts) handoverToSay() string {
 	switch {
 	case !pgPrimary.holds(f) || f.o.View == nil:
 		return said
+	case f.o.Stopping && said != "":
+		return said
+	case f.o.Stopping && f.handoverCandidate() != "" && len(f.membersWithPoolers()) > 0:
+		return f.stopHandover()
 	case !f.handoverAsked() || f.handoverBlocker() != "":
 		return ""
 	case said == f.op.ID, checkpointed.holds(f) && f.candidateCaughtUp() && len(f.membersWithPoolers()) > 0:
 		return f.op.ID
 	}
 	return ""
+}
+
+// stopHandover takes the place of an operation's ID when the leader's supervisor is stopped.
+func (f *facts) stopHandover() string { return fmt.Sprintf("stop-%d", f.s.Hold.Epoch) }
+
+// stopAwaitsPoolers reports whether a leader that is asked to stop still waits until the poolers have
+// answered. A pooler that is stuck cannot call a stop off.
+func (f *facts) stopAwaitsPoolers() bool {
+	id := f.handoverToSay()
+	if id == "" || !dcsReachable.holds(f) || f.hasLasted(f.s.StoppingSince, f.p.HoldBackPatience()+Second) {
+		return false
+	}
+	return slices.ContainsFunc(f.membersWithPoolers(), func(m Member) bool { return m.Held != id })
 }
 
 // membersWithPoolers returns the live members that have a pooler.

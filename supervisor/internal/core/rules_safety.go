@@ -66,6 +66,8 @@ func shutdownRules() section {
 			"Stopping: PostgreSQL is down, so this member gives up the leadership."),
 		newRule("Q-030", []literal{is(holdingLeadership), is(pgAbsent), not(maybeWritable)}, func(f *facts) Plan { return Plan{f.releaseLeadership()} }, []ActionKind{ActCommit},
 			"Stopping: there is no PostgreSQL here, so this member gives up the leadership."),
+		newRule("Q-035", []literal{is(holdingLeadership), is(pgPrimary), is(stopAwaitsPoolers)}, (*facts).leaderDuties, leaderActions,
+			"Stopping: the supervisor waits until the poolers hold clients back."),
 		newRule("Q-040", []literal{is(holdingLeadership)}, func(f *facts) Plan { return append(f.leaderDuties(), stop(f)...) }, []ActionKind{ActCommit, ActArm, ActDisarm, ActStop},
 			"Stopping: the supervisor shuts PostgreSQL down, then this member gives up the leadership."),
 		newRule("Q-045", []literal{is(longJobRunning)}, cancelJob, []ActionKind{ActCancel},

@@ -20,6 +20,8 @@ type State struct {
 	// AloneSince is the time since which no member of the cohort has answered this leader's
 	// heartbeats. It is 0 while any of them answers.
 	AloneSince Instant
+	// StoppingSince is when the supervisor was asked to stop; 0 before that.
+	StoppingSince Instant
 	// Unflushed is WAL that has waited for a standby since then.
 	Unflushed Unflushed
 	// Unreached says since when other members have been alive although their REST interfaces accept

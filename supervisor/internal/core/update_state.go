@@ -28,6 +28,7 @@ func updateState(s State, o Observation, p Policy) State {
 	if inForce { // promises must not bring back a leadership that has expired
 		s = s.promisedLonger(o, p)
 	}
+	s.StoppingSince = trueSince(o.Stopping, s.StoppingSince, o.Now)
 	return s.observedTTL(o, p).observedUnreached(o, p).observedDefects(o, p)
 }
 

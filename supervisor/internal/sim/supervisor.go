@@ -112,7 +112,7 @@ func (w *world) tick(h *host) {
 	o := l.o
 	l.o.Finished, l.o.Committed = nil, nil
 	o.Now, o.Wall, o.WatchdogReady, o.Stopping = w.hostClock(h), int64(w.now), true, l.stopping
-	o.Job = nil
+	o.Job, o.Poolers.Any = nil, w.hasPoolers
 	if l.job != nil {
 		o.Job = &core.Job{Kind: l.job.action.Kind, Epoch: l.job.action.Epoch}
 	}
@@ -182,6 +182,12 @@ func (w *world) executeAction(h *host, a core.Action) {
 	case core.ActArm, core.ActDisarm:
 		w.setDeadman(h, a)
 	case core.ActRoute:
+	case core.ActHoldBack:
+		w.after(w.randomSpan(core.Millisecond, 4*core.Second), func() {
+			w.deliver(h, l, func() { l.o.Poolers.Held = a.Operation })
+		})
+	case core.ActLetGo:
+		l.o.Poolers.Held = ""
 	case core.ActPromise:
 		w.sendPromise(h, *a.Promise)
 	case core.ActExit:

@@ -48,6 +48,8 @@ type world struct {
 	// recordsLost says that the DCS has lost the cluster's records at least once.
 	recordsLost bool
 	archive     []pgmodel.WAL
+	// hasPoolers says that every host has a pooler, for which handovers wait.
+	hasPoolers bool
 }
 
 // event is something that happens at a true time. seq orders events of the same time.
@@ -79,6 +81,7 @@ const ttl = 3 * core.Second
 func newWorld(seed int64, m mutant, durability string, story *strings.Builder) *world {
 	w := &world{
 		rng:        rand.New(rand.NewSource(seed)),
+		hasPoolers: seed%8 == 7,
 		mutant:     m,
 		now:        core.Instant(core.Second),
 		story:      story,
