@@ -134,8 +134,13 @@ func tablespaceAndPostmasterFail(t *testing.T) {
 	s.warnsOf(s.standbys[0].Name + ": cannot serve: a write to " + dir + " fails: read-only file system")
 
 	s.do(s.primary.SignalPostmaster(syscall.SIGSTOP))
-	if next := s.handsOver(); next != s.standbys[1] {
-		t.Errorf("%s leads, which cannot write", next.Name)
+	// A suspended postmaster can only be killed. If its last commits reach only the other standby, that
+	// one leads, so that nothing is lost.
+	s.handsOver()
+	var handover struct{ To string }
+	s.do(s.ReadRecord(t.Context(), "operation", &handover))
+	if handover.To != s.standbys[1].Name {
+		t.Errorf("the primary chose %q as its successor", handover.To)
 	}
 	s.do(os.Remove(link))
 	s.losesNothing()
