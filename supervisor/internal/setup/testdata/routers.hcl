@@ -97,8 +97,9 @@ router "haproxy" {
   replica_backend = "replica"
   max_lag         = "16MB"
   write_address   = "127.0.0.2:5000"
-  # The head of haproxy.cfg says how HAProxy gets this socket.
-  master_sockets = ["/run/haproxy-master.sock"]
+  # Without the next line, sessions from before a reload of HAProxy can hang when a host is lost.
+  # HAProxy must be started with this socket: see the top of haproxy.cfg.
+  # master_sockets = ["/run/haproxy-master.sock"]
 }
 
 # pgvigil render keepalived prints the keepalived.conf that belongs to this block.
