@@ -33,7 +33,7 @@ linters:
           list-mode: strict
           allow: [cmp, errors, fmt, iter, maps, slices, strconv, strings]
         sim: # no clock, and random numbers from a seed only
-          files: ["**/supervisor/internal/sim/*.go", "!$test"]
+          files: ["**/supervisor/internal/testkit/sim/*.go", "!$test"]
           list-mode: strict
           allow:
             - cmp
@@ -47,17 +47,17 @@ linters:
             - strings
             - sync
             - github.com/pgvigil/pgvigil/supervisor/internal/core
-            - github.com/pgvigil/pgvigil/supervisor/internal/dcsmodel
-            - github.com/pgvigil/pgvigil/supervisor/internal/pgmodel
+            - github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcsmodel
+            - github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel
         pgmodel: # no clock, no randomness at all
-          files: ["**/supervisor/internal/pgmodel/*.go", "!$test"]
+          files: ["**/supervisor/internal/testkit/pgmodel/*.go", "!$test"]
           list-mode: strict
           allow:
             - slices
             - github.com/pgvigil/pgvigil/plugins/sdk/shared/syncnames
             - github.com/pgvigil/pgvigil/supervisor/internal/core
         dcsmodel: # the same
-          files: ["**/supervisor/internal/dcsmodel/*.go", "!$test"]
+          files: ["**/supervisor/internal/testkit/dcsmodel/*.go", "!$test"]
           list-mode: strict
           allow:
             - fmt
@@ -65,7 +65,7 @@ linters:
             - strings
             - github.com/pgvigil/pgvigil/supervisor/internal/core
         modelcheck: # no clock, no randomness at all
-          files: ["**/supervisor/internal/modelcheck/*.go", "!$test"]
+          files: ["**/supervisor/internal/testkit/modelcheck/*.go", "!$test"]
           list-mode: strict
           allow:
             - crypto/sha256
@@ -74,8 +74,8 @@ linters:
             - slices
             - strings
             - github.com/pgvigil/pgvigil/supervisor/internal/core
-            - github.com/pgvigil/pgvigil/supervisor/internal/dcsmodel
-            - github.com/pgvigil/pgvigil/supervisor/internal/pgmodel
+            - github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcsmodel
+            - github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel
         loop:
           files: ["**/supervisor/internal/loop/*.go", "!$test"]
           deny:
@@ -107,43 +107,43 @@ linters:
             - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/loop, desc: reading a configuration starts nothing}
             - {pkg: google.golang.org/grpc, desc: the package uses its own schema types}
         pgbin:
-          files: ["**/supervisor/internal/pgbin/*.go", "!$test"]
+          files: ["**/supervisor/internal/host/pgbin/*.go", "!$test"]
           list-mode: strict
           allow: [$gostd]
         setup: # writes text and files; package cli checks and prints them
-          files: ["**/supervisor/internal/setup/*.go", "!$test"]
+          files: ["**/supervisor/internal/host/setup/*.go", "!$test"]
           list-mode: strict
           allow:
             - $gostd
             - github.com/hashicorp/hcl/v2
             - github.com/zclconf/go-cty/cty
             - github.com/pgvigil/pgvigil/plugins/sdk/shared
-            - github.com/pgvigil/pgvigil/supervisor/internal/authority
+            - github.com/pgvigil/pgvigil/supervisor/internal/host/authority
             - github.com/pgvigil/pgvigil/supervisor/internal/config
             - github.com/pgvigil/pgvigil/supervisor/internal/core
-            - github.com/pgvigil/pgvigil/supervisor/internal/pgbin
-            - github.com/pgvigil/pgvigil/supervisor/internal/phrase
-            - github.com/pgvigil/pgvigil/supervisor/internal/platform
+            - github.com/pgvigil/pgvigil/supervisor/internal/host/pgbin
+            - github.com/pgvigil/pgvigil/supervisor/internal/text/phrase
+            - github.com/pgvigil/pgvigil/supervisor/internal/host/platform
         patroni: # turns values into text; package cli asks the running servers
-          files: ["**/supervisor/internal/patroni/*.go", "!$test"]
+          files: ["**/supervisor/internal/config/patroni/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/pgvigil/pgvigil/supervisor/internal/phrase]
+          allow: [github.com/pgvigil/pgvigil/supervisor/internal/text/phrase]
           deny:
             - {pkg: net/http, desc: the package needs no network}
             - {pkg: github.com/pgvigil/pgvigil, desc: package config imports this package}
         doctor:
-          files: ["**/supervisor/internal/doctor/*.go", "!$test"]
+          files: ["**/supervisor/internal/host/doctor/*.go", "!$test"]
           deny:
             - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/loop, desc: the doctor only reports}
             - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/cli, desc: the doctor does not depend on its callers}
             - {pkg: google.golang.org/grpc, desc: the doctor calls plugins through the plugin host}
         render: # turns values into text, and needs no files and no network
-          files: ["**/supervisor/internal/render/*.go", "!$test"]
+          files: ["**/supervisor/internal/host/render/*.go", "!$test"]
           list-mode: strict
           allow: [fmt, hash/fnv, maps, net$, net/netip, path/filepath, slices, strconv, strings, text/template,
-            github.com/pgvigil/pgvigil/supervisor/internal/platform]
+            github.com/pgvigil/pgvigil/supervisor/internal/host/platform]
         story: # pure functions
-          files: ["**/supervisor/internal/story/*.go", "!$test"]
+          files: ["**/supervisor/internal/report/story/*.go", "!$test"]
           list-mode: strict
           allow:
             - cmp
@@ -152,9 +152,9 @@ linters:
             - strings
             - time
             - github.com/pgvigil/pgvigil/supervisor/internal/core
-            - github.com/pgvigil/pgvigil/supervisor/internal/events
-            - github.com/pgvigil/pgvigil/supervisor/internal/phrase
-            - github.com/pgvigil/pgvigil/supervisor/internal/status
+            - github.com/pgvigil/pgvigil/supervisor/internal/report/events
+            - github.com/pgvigil/pgvigil/supervisor/internal/text/phrase
+            - github.com/pgvigil/pgvigil/supervisor/internal/report/status
         health: # pure functions
           files: ["**/supervisor/internal/report/health/*.go", "!$test"]
           list-mode: strict
@@ -165,9 +165,9 @@ linters:
             - strings
             - time
             - github.com/pgvigil/pgvigil/supervisor/internal/core
-            - github.com/pgvigil/pgvigil/supervisor/internal/dcsdata
-            - github.com/pgvigil/pgvigil/supervisor/internal/phrase
-            - github.com/pgvigil/pgvigil/supervisor/internal/status
+            - github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata
+            - github.com/pgvigil/pgvigil/supervisor/internal/text/phrase
+            - github.com/pgvigil/pgvigil/supervisor/internal/report/status
         supervisor:
           files: ["**/supervisor/**/*.go", "!$test"]
           list-mode: lax

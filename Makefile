@@ -42,10 +42,10 @@ lint: ## check the formatting, the linters, the generated code and known vulnera
 
 SEEDS ?= 10000
 sim: ## simulate SEEDS clusters with random faults, for each durability; SEED=n shows one cluster in detail
-	@go run ./supervisor/internal/sim/chaos -seeds $(SEEDS) -seed $(or $(SEED),0) $(ARGS)
+	@go run ./supervisor/internal/testkit/sim/chaos -seeds $(SEEDS) -seed $(or $(SEED),0) $(ARGS)
 
 modelcheck: ## check every sequence of events in a small cluster with quorum durability; ARGS='-scope election -states 1000000' limits the search
-	@go test ./supervisor/internal/modelcheck -count=1 -v -timeout 0 -run TestCore $(or $(ARGS),-states 0)
+	@go test ./supervisor/internal/testkit/modelcheck -count=1 -v -timeout 0 -run TestCore $(or $(ARGS),-states 0)
 
 generate: ## generate the code of the protocol, the rule table and the tables of settings
 	@contrib/setup/generate.sh

@@ -33,7 +33,7 @@ func TestSettingsAreRead(t *testing.T) {
 		}
 	}
 	// The policy contains the member's own record, and only reports read some parts of this record.
-	readers := slices.Concat(core, parseDirectory(t, "internal/notifications"), parseDirectory(t, "internal/report/health"))
+	readers := slices.Concat(core, parseDirectory(t, "internal/report/notifications"), parseDirectory(t, "internal/report/health"))
 	for _, field := range unreadFields(core, "Policy", readers) {
 		t.Errorf("the core does not read %s", field)
 	}

@@ -15,5 +15,5 @@ GOBIN=$tools go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2
 go run ./supervisor/cmd/pgvigil rules --markdown >docs/rules.md
 go test ./supervisor/internal/config -run '^TestPluginSchemas$' -update
 go test ./supervisor/internal/config -run '^TestReferenceTables$' -update # with the new schemas
-go test ./supervisor/internal/patroni -run '^TestDocumentation$' -update
+go test ./supervisor/internal/config/patroni -run '^TestDocumentation$' -update
 go test ./supervisor/internal/api -run '^TestMetricsTable$' -update

@@ -66,8 +66,8 @@ servers() {
 
 # These packages start real processes and measure times, so only two of them run at the same time.
 # Packages that take long are the first ones. Otherwise, one of them would run alone at the end.
-processes=(./supervisor/internal/pluginhost ./plugins/etcd/internal/store ./supervisor/internal/{deadman,dcsserver,lab,peers,daemon,doctor}/...)
-routers=(./plugins/{keepalived,pgbouncer,haproxy}/... ./supervisor/internal/{render,tickle})
+processes=(./supervisor/internal/pluginhost ./plugins/etcd/internal/store ./supervisor/internal/{fencing/deadman,dcs/dcsserver,testkit/lab,peers,host/doctor}/... ./supervisor/internal/daemon)
+routers=(./plugins/{keepalived,pgbouncer,haproxy}/... ./supervisor/internal/host/{render,tickle})
 processes+=($(go list ./plugins/... | grep -vxFf <(go list ./plugins/postgres/... "${processes[@]}" "${routers[@]}")))
 
 # The example plugin of each earlier release must still compile and work.
@@ -75,14 +75,14 @@ processes+=(./plugins/sdk/testdata/releases/*)
 
 # These packages only compute: the rules, simulated clusters, and every order of events up to a
 # number of states.
-computing=(./supervisor/internal/{sim,modelcheck,core})
+computing=(./supervisor/internal/{testkit/sim,testkit/modelcheck,core})
 
 # These packages can run at the same time.
 mapfile -t pure < <(go list ./proto/... ./supervisor/... | grep -vxFf <(go list "${processes[@]}" "${routers[@]}" "${computing[@]}"))
 
 # The function all runs these packages, and these tests of the PostgreSQL plugin, with the race
 # detector instead of without it. Only the subtests of this plugin have names that end with _bin.
-concurrent=(./supervisor/internal/{pluginhost,peers,loop,api,events,clustersettings,notifications} ./plugins/etcd/internal/store ./plugins/sdk)
+concurrent=(./supervisor/internal/{pluginhost,peers,loop,api,report/events,daemon/clustersettings,report/notifications} ./plugins/etcd/internal/store ./plugins/sdk)
 concurrent_postgres='^TestConformance$/_bin$|^Test(ConfigureDuring(Start|Adoption)|CrashUnderLoad|PasswordChangeIsKept|PromoteCallBreaksOff|InterruptedRewind)$'
 
 # make test leaves these tests out, so that CI needs less than 40 minutes. The part slow runs all of
@@ -187,8 +187,8 @@ computed() {
 simulate() { make --no-print-directory sim SEED= SEEDS="$1" ARGS="-from ${SEED:-1} ${*:2}"; }
 
 schedules() {
-    run -timeout 30m ./supervisor/internal/modelcheck -states 500000
-    run -timeout 30m ./supervisor/internal/sim -sim.drills 30 -sim.seeds 400
+    run -timeout 30m ./supervisor/internal/testkit/modelcheck -states 500000
+    run -timeout 30m ./supervisor/internal/testkit/sim -sim.drills 30 -sim.seeds 400
     goes_on simulate 2000
     goes_on simulate 400 -durability rollback
 }
@@ -202,7 +202,7 @@ newer_routers() {
     [[ $(haproxy -v) == "$("$newer/haproxy" -v)" ]] || PGVIGIL_TEST_HAPROXY=$newer/haproxy \
         PGVIGIL_TEST_KEEPALIVED=$newer/keepalived PGVIGIL_TEST_PGBOUNCER=$newer/pgbouncer \
         run -p 2 -timeout 15m -run 'Conformance|Switchover|Failover|Traffic|Lag|Restart|CutWhile|SlowHandshake|ConnectionsWait' \
-        ./plugins/{haproxy,keepalived,pgbouncer} ./supervisor/internal/render
+        ./plugins/{haproxy,keepalived,pgbouncer} ./supervisor/internal/host/render
 }
 
 race() {

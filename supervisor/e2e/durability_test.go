@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // TestDurability changes the durability and the TTL of a running cluster. It also takes all

@@ -13,9 +13,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/floodtest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/floodtest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
 )
 
 // killWhileFlooded kills the PostgreSQL of the primary while a client has opened the maximum number

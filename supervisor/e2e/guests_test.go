@@ -9,10 +9,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/boottime"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/ledger"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/register"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/ledger"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/register"
 )
 
 // useGuests starts clients on the node's own host. No network fault separates them from the node's

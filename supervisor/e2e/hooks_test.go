@@ -15,8 +15,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // TestCommandsAndNotifications ensures that the site's commands run when the role of a member

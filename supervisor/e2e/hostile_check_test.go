@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
 )
 
 // checkWatch compares the result of `pgvigil list --check` with what clients see.

@@ -8,7 +8,7 @@ import (
 	"errors"
 	"os"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // disturbance is an ordinary event or fault in a cluster.

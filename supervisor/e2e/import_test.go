@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/deployment"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/deployment"
 )
 
 // patroniTTL is the ttl in the configurations of Patroni.
@@ -50,7 +50,7 @@ func TestImportedCluster(t *testing.T) {
 func TestImportedSamples(t *testing.T) {
 	everyVersion(t, func(t *testing.T, pgBin string) {
 		for _, name := range []string{"guide", "role", "second-site"} {
-			text, err := os.ReadFile("../internal/patroni/testdata/" + name + ".yml")
+			text, err := os.ReadFile("../internal/config/patroni/testdata/" + name + ".yml")
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -16,8 +16,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // visitImpostors opens sites whose certificates were signed with the secret of the cluster. A

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // TestFewerConnections lowers max_connections step by step: it makes a switchover and then restarts

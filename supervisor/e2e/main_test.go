@@ -11,10 +11,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/floodtest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/bare"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/strain"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/floodtest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/bare"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/strain"
 )
 
 // machine measures how slow this machine is while the tests run.

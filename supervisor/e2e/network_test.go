@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
 )
 
 func TestHostAndNetworkFaults(t *testing.T) {

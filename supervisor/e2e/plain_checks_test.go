@@ -18,8 +18,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
 // TestHAProxyOfPatroniSite lets the real HAProxy check a port with TLS as Patroni's example does.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/apps"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/deployment"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/apps"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/deployment"
 )
 
 // TestPlannedWork does what administrators plan, while applications with default settings use the

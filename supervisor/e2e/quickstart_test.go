@@ -20,9 +20,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/boottime"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/ledger"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/ledger"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // TestRestart changes max_connections and max_prepared_transactions for the whole

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // TestSchedule schedules a switchover with Patroni's REST call, and a restart with pgvigil. Both

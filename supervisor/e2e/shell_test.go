@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/boottime"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/container"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/container"
 )
 
 // shell runs programs on a host that has its own systemd.

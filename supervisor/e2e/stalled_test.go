@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // TestDiskHangs freezes the disk of the primary. Everything else on the host works, and PostgreSQL

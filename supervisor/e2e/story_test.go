@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/boottime"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/checker"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/ledger"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/register"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/checker"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/ledger"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/register"
 )
 
 const (

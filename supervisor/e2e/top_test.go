@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/terminal/terminaltest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cli/terminal/terminaltest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // onlooker is a person who looks at a cluster with pgvigil top, and writes down its events with

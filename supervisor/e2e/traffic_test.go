@@ -14,10 +14,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/apps"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/boottime"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/deployment"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/apps"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/deployment"
 )
 
 // startTraffic starts a cluster on which every host also runs HAProxy, PgBouncer and Keepalived.

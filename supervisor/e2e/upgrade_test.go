@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/bare"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/bare"
 )
 
 // TestMajorUpgrade upgrades a cluster from the oldest to the newest PostgreSQL version of the

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/boottime"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/vm"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/vm"
 )
 
 const (

@@ -16,9 +16,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/bare"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/container"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/bare"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/container"
 )
 
 // way is a state that only a person can end, and the solution in the documentation. Clients write

@@ -20,7 +20,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsserver"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsserver"
 )
 
 func main() {

@@ -25,8 +25,8 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/deadman"
-	"github.com/pgvigil/pgvigil/supervisor/internal/deadman/launcher"
+	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/deadman"
+	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/deadman/launcher"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 	"runtime"
 	"syscall"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/tickle"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/tickle"
 )
 
 func main() {

@@ -19,7 +19,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
 	_ "github.com/pgvigil/pgvigil/supervisor/internal/latetimers"
-	"github.com/pgvigil/pgvigil/supervisor/internal/logging"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging"
 )
 
 // version is set when packages are built.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/apps"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/deployment"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/apps"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/deployment"
 )
 
 // runOnStacks runs what the flags ask for on whole deployments.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/deployment"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/deployment"
 )
 
 // stack is a whole deployment with one virtual address. It is compared with other deployments.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/apps"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/apps"
 )
 
 func TestFindings(t *testing.T) {
@@ -33,7 +33,7 @@ func TestFindings(t *testing.T) {
 
 // TestSettingsOfSetup ensures that the benchmark measures what pgvigil setup writes.
 func TestSettingsOfSetup(t *testing.T) {
-	template, err := os.ReadFile("../../internal/setup/pgvigil.hcl.tmpl")
+	template, err := os.ReadFile("../../internal/host/setup/pgvigil.hcl.tmpl")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
 )
 
 // disturbance is an event that makes the cluster slower but is not a fault. It must not cause an

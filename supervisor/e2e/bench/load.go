@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // load sends requests to the health check, as many as the health check can answer. The client is so

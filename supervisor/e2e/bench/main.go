@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/apps"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/bare"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/apps"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/bare"
 )
 
 // settings contains the values of the flags.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/deployment"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/deployment"
 )
 
 const (

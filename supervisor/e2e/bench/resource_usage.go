@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // watchedProcess is a process whose use of resources is measured.

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // measureStartup measures how long a new supervisor takes until it tells systemd that it is ready.

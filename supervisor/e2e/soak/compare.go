@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/ledger"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/ledger"
 )
 
 // row is a row of the ledger's table.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/ledger"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/ledger"
 )
 
 // writesOf returns the writes of one client, with one letter for each outcome.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // diverge leaves commits on the leader that no standby has. The leader then needs a rewind, and the

@@ -11,7 +11,7 @@ import (
 	"os/exec"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // switchOver names the chosen standby as the next leader. The cluster may refuse or call the

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
 // interruptPromotion replaces the leader by a switchover or a crash, and cuts the power of the

@@ -6,7 +6,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/apps"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/apps"
 )
 
 // startApplications starts one client of each driver. Their rows are in the ledger, so the other

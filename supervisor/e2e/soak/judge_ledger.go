@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/ledger"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/ledger"
 )
 
 // allWrites returns the writes of each client up to its last acknowledged one. The writers go on

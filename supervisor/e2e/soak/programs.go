@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/bare"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/bare"
 )
 
 // choosePostgres returns the directory of PostgreSQL's programs and their major version. If no

@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // serveSwitchover requests a switchover. The body may have leader, candidate, cut_clients,

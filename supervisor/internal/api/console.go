@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/console"
+	"github.com/pgvigil/pgvigil/supervisor/internal/api/console"
 )
 
 // consoleScheme is the scheme of the Authorization header with which the web console sends a name

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // Dismantling is the response to a DELETE of the cluster.

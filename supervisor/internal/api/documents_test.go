@@ -13,8 +13,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/golden"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
 func indented(t *testing.T, body []byte) string {

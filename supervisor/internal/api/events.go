@@ -9,8 +9,8 @@ import (
 	"strconv"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/events"
-	"github.com/pgvigil/pgvigil/supervisor/internal/story"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/story"
 )
 
 // Event is something that a member saw or did when the leader changed.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/floodtest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/floodtest"
 )
 
 func TestMain(m *testing.M) {

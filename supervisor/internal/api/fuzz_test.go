@@ -13,7 +13,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // FuzzRequest sends arbitrary requests with all rights. The server must never answer with an

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/watchdog"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
-	"github.com/pgvigil/pgvigil/supervisor/internal/watchdog"
 )
 
 // boolGauge returns a gauge that is 1 while f returns true, otherwise 0.

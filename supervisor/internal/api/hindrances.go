@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 func (s *Server) serveV1Hindrances(w http.ResponseWriter, _ *http.Request) {

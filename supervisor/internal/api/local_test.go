@@ -13,7 +13,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // TestSocketIdentifiesCaller requests a change over a real Unix socket. A killed supervisor has

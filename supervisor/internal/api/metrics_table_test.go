@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/golden"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
 // TestMetricsTable ensures that the documentation lists all metrics of the server. With -update it

@@ -12,8 +12,8 @@ import (
 
 	"github.com/agext/levenshtein"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/console"
-	"github.com/pgvigil/pgvigil/supervisor/internal/patroni"
+	"github.com/pgvigil/pgvigil/supervisor/internal/api/console"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 )
 
 // route describes how the server responds at one path. A path has either a health check or a

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/events"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
 // Ensure docs/rest-api.md names every path that the server serves, and every kind of event.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
-	"github.com/pgvigil/pgvigil/supervisor/internal/timetext"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/timetext"
 )
 
 // usualWindow is how much later than its time a scheduled operation may begin, if the request does

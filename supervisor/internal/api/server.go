@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/events"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // Source returns the latest snapshot, or nil before the first snapshot. The server calls it for

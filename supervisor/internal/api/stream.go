@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/events"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/events"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // follow reads the stream of a server. Each call of the returned function waits for the next event

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
-	"github.com/pgvigil/pgvigil/supervisor/internal/story"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/story"
 )
 
 // Summary is the document /v1/summary. It answers the questions of somebody who has never seen the

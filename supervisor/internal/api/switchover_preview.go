@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // serveV1Switchover responds with what a switchover would do now. The query parameters leader and

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // view is one snapshot with values that are derived from it. There is one view for each snapshot,

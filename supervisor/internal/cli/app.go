@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/patroni"
-	"github.com/pgvigil/pgvigil/supervisor/internal/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 )
 
 // App is the environment in which a command line runs.

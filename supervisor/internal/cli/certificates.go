@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
 func (a *App) certificatesCommand() *cobra.Command {

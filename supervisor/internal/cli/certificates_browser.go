@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
 func (a *App) certificatesBrowserCommand() *cobra.Command {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
 // serveWithCertificate starts a server whose certificate has a name and is signed with a secret.

@@ -12,7 +12,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/golden"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
 // timingFile writes a configuration with quorum durability. The REST interface of its supervisor is

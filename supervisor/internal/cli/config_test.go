@@ -163,7 +163,7 @@ func TestDCSServe(t *testing.T) {
 			return nil
 		},
 	}
-	code := app.Run(t.Context(), []string{"dcs", "serve", "-c", "../setup/testdata/alone.hcl"})
+	code := app.Run(t.Context(), []string{"dcs", "serve", "-c", "../host/setup/testdata/alone.hcl"})
 	if code != cli.ExitOK || served == nil || served.Name != "mdw" || len(served.Members) != 1 ||
 		!strings.Contains(said.String(), "serving") {
 		t.Errorf("exit %d, served %+v, said %s", code, served, said.String())

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/logging"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging"
 )
 
 func (a *App) dcsCommand() *cobra.Command {

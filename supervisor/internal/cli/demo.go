@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/demo"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cli/demo"
 )
 
 func (a *App) demoCommand() *cobra.Command {

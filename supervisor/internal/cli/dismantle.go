@@ -15,7 +15,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 type dismantleOptions struct {

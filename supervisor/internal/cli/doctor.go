@@ -12,7 +12,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/doctor"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/doctor"
 )
 
 // examination is the output of doctor as JSON or YAML.

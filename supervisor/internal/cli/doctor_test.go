@@ -11,7 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/doctor"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/doctor"
 )
 
 // TestDoctor ensures that missing plugins are reported as errors: in the exit code and in both

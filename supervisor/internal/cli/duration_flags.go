@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/timetext"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/timetext"
 )
 
 // acceptPostgresDurations lets all flags for durations also take spellings such as 5min and 1d.

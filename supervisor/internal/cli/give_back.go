@@ -11,10 +11,10 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/loop"
-	"github.com/pgvigil/pgvigil/supervisor/internal/patroni"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
 )
 

@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/atomicfile"
-	"github.com/pgvigil/pgvigil/supervisor/internal/patroni"
-	"github.com/pgvigil/pgvigil/supervisor/internal/platform"
-	"github.com/pgvigil/pgvigil/supervisor/internal/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
 )
 
 // importRun is one run of pgvigil import patroni.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/patroni"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 )
 
 // askPatroni asks the running Patroni and its PostgreSQL for their settings.

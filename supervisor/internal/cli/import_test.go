@@ -11,7 +11,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
 )
 
-const samples = "../patroni/testdata/"
+const samples = "../config/patroni/testdata/"
 
 // sample returns a copy of a configuration of Patroni that names files on this machine.
 func sample(t *testing.T, name, pgBin, certificates string) string {

@@ -6,8 +6,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/doctor"
-	"github.com/pgvigil/pgvigil/supervisor/internal/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/doctor"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
 )
 
 // limitsUnit limits what the login sessions and the cron jobs of this host can use up.

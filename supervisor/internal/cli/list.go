@@ -16,8 +16,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 func (a *App) listCommand() *cobra.Command {

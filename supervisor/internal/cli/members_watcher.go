@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
-	"github.com/pgvigil/pgvigil/supervisor/internal/events"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/doctor"
-	"github.com/pgvigil/pgvigil/supervisor/internal/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/doctor"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 )
 
 // platform returns the facts of this host's distribution.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 )
 
 // Ensure render says what to change if a configuration with Debian's paths is used on EL.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/golden"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
 // manyOperations returns a snapshot with a pending restart, a scheduled switchover, a reinit that

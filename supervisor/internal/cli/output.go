@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"sigs.k8s.io/yaml"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 // format is the value of --output.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/patroni"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 )
 
 // The functions in this file help users of patronictl. The table in package patroni says what to

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/patroni"
-	"github.com/pgvigil/pgvigil/supervisor/internal/patroni/patronitest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni/patronitest"
 )
 
 // accepts reports whether pgvigil has a command with these options.

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/render"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
 )
 
 // The parts of the plugins' blocks that render needs. The defaults are those of the plugins'

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/portguard"
-	"github.com/pgvigil/pgvigil/supervisor/internal/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/portguard"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
 )
 
 func (a *App) portsCommand() *cobra.Command {

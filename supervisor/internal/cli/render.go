@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/platform"
-	"github.com/pgvigil/pgvigil/supervisor/internal/render"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
 )
 
 // renderer contains what the subcommands of render share.

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
-	"github.com/pgvigil/pgvigil/supervisor/internal/render"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
 )
 
 // listMembers returns the members of the routing block, or else those that the supervisor knows, and

@@ -13,7 +13,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
-	"github.com/pgvigil/pgvigil/supervisor/internal/render"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
 	"golang.org/x/sys/unix"
 )
 

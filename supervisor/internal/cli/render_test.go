@@ -12,8 +12,8 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/golden"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
 const renderDoc = "../../../docs/render.md"

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 type restartOptions struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
-	"github.com/pgvigil/pgvigil/supervisor/internal/timetext"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/timetext"
 )
 
 // schedule contains the flags of operations that can begin later.

@@ -17,9 +17,9 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/atomicfile"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/secretfile"
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
-	"github.com/pgvigil/pgvigil/supervisor/internal/rotation"
-	"github.com/pgvigil/pgvigil/supervisor/internal/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/rotation"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 func (a *App) secretCommand() *cobra.Command {

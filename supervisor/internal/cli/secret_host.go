@@ -19,9 +19,9 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
-	"github.com/pgvigil/pgvigil/supervisor/internal/platform"
-	"github.com/pgvigil/pgvigil/supervisor/internal/provision"
-	"github.com/pgvigil/pgvigil/supervisor/internal/rotation"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/rotation"
 )
 
 // rotatingHost implements rotation.Host for a host that runs the units of the package.

@@ -15,7 +15,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // settingsOfDemo keeps settings for the whole cluster. The members accept every value except "bad",

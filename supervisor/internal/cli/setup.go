@@ -18,8 +18,8 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
-	"github.com/pgvigil/pgvigil/supervisor/internal/platform"
-	"github.com/pgvigil/pgvigil/supervisor/internal/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
 )
 
 // setupRun is one run of pgvigil setup.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
-	"github.com/pgvigil/pgvigil/supervisor/internal/platform"
-	"github.com/pgvigil/pgvigil/supervisor/internal/provision"
-	"github.com/pgvigil/pgvigil/supervisor/internal/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 // checkMayApply returns an error if setup cannot start the units for the configuration.

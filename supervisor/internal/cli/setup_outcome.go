@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
-	"github.com/pgvigil/pgvigil/supervisor/internal/provision"
-	"github.com/pgvigil/pgvigil/supervisor/internal/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
 )
 
 // outcome is what setup --apply reports.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
 // plugins builds the plugins, because setup lets them validate its configuration.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/provision"
-	"github.com/pgvigil/pgvigil/supervisor/internal/render"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
 )
 
 // describeSite describes the products that this host runs for the configuration in a directory.

@@ -23,7 +23,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/support"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/support"
 )
 
 func (a *App) supportCommand() *cobra.Command {

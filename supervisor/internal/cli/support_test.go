@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // planted is a part of every secret in the test, so that one search finds them all.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
-	"github.com/pgvigil/pgvigil/supervisor/internal/tickle"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/tickle"
 )
 
 // tickleCommand returns the command of pgvigil-tickle.service. It is hidden, because only the unit

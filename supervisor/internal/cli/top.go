@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cli/terminal"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cli/top"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
-	"github.com/pgvigil/pgvigil/supervisor/internal/terminal"
-	"github.com/pgvigil/pgvigil/supervisor/internal/top"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 func (a *App) topCommand() *cobra.Command {

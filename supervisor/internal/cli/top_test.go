@@ -15,9 +15,9 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cli/terminal/terminaltest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/events"
-	"github.com/pgvigil/pgvigil/supervisor/internal/terminal/terminaltest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
 // patience is how long a view may take to change on a busy machine.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/events"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
 // eventsInterval is the time between two requests for new events.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
 func certificatesSchema() Block {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/golden"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
 const referencePage = "../../../docs/configuration.md"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
 // Embedded describes this host's member of the etcd that pgvigil runs itself. Its settings are in

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
 // CheckCertificates returns a warning for each certificate that ends soon and was not replaced in

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/authority"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
 // TestCheckCertificates ensures that there is a warning if a certificate should have been replaced,

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/golden"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
 // Ensure each input in testdata/bad has findings. The expected findings are in the files next to

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/patroni"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 )
 
 // Ensure a user who writes a setting of Patroni into pgvigil.hcl learns what became of the setting.

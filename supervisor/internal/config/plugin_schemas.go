@@ -6,7 +6,7 @@ import (
 	"embed"
 	"fmt"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/schema"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
 )
 
 // pluginSchemas contains the schemas as the plugins print them: see make generate.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/golden"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
 // TestPluginSchemas ensures that the stored schemas match the schemas of the plugins. With -update

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/secretfile"
-	"github.com/pgvigil/pgvigil/supervisor/internal/secrets"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/secrets"
 )
 
 // Printable contains configuration files for people outside the site. The files may be broken.

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/secrets"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/secrets"
 )
 
 // callStart matches a value that a function fetches from elsewhere. Such text contains no secret.

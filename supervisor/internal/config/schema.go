@@ -2,7 +2,7 @@
 
 package config
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/schema"
+import "github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
 
 // The schemas of this package consist of these types.
 type (

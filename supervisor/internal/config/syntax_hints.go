@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 // explainSyntaxError looks for mistakes for which the parser's messages do not name the cause. It

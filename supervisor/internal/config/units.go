@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/timetext"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/timetext"
 )
 
 // sizeUnits are the units of PostgreSQL, which are powers of 1024.

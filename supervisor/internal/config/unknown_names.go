@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/patroni"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 )
 
 func (d *decoder) reportUnknownAttribute(schema *Block, a *hclsyntax.Attribute, where string) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/pgmodel"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
 var update = flag.Bool("update", false, "write what happens into the transcripts; commit only what you understand")

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/pgmodel"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
 // arrived contains the messages that a node received from the others.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/pgmodel"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
 // world is a small cluster with a virtual clock. Every node runs the real core on simple models of

@@ -14,17 +14,17 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/atomicfile"
-	"github.com/pgvigil/pgvigil/supervisor/internal/clustersettings"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/deadman"
-	"github.com/pgvigil/pgvigil/supervisor/internal/events"
+	"github.com/pgvigil/pgvigil/supervisor/internal/daemon/clustersettings"
+	"github.com/pgvigil/pgvigil/supervisor/internal/daemon/orphans"
+	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/deadman"
 	"github.com/pgvigil/pgvigil/supervisor/internal/loop"
-	"github.com/pgvigil/pgvigil/supervisor/internal/notifications"
-	"github.com/pgvigil/pgvigil/supervisor/internal/orphans"
 	"github.com/pgvigil/pgvigil/supervisor/internal/peers"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/notifications"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // eventsFile has the events that this member has recorded, in the state directory.

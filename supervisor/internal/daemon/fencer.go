@@ -10,7 +10,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/deadman"
+	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/deadman"
 )
 
 // fencerAdapter adapts the client of the launcher to the interface loop.Fencer.

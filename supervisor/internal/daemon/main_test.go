@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/logging/logtest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging/logtest"
 )
 
 // builtEnv is the variable with the directory of the tested binaries.

@@ -14,7 +14,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/loop"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // PluginSpecs returns the plugins that a configuration needs, and how the plugin host runs them.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/watchdog"
+	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/watchdog"
 )
 
 // newWatchdog creates the driver of the host's watchdog. It does not look at the device yet.

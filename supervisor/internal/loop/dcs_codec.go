@@ -13,7 +13,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/stored"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // codec converts the core's records into keys and values of the DCS, and back.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // TestForeignRecords writes member records that no supervisor would write. Their names and

@@ -11,7 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // reader keeps the loop's copy of the cluster's records up to date. It reads all records on

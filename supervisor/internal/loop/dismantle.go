@@ -12,8 +12,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // ErrDeparts is the error of Run when this member has to leave the cluster, because an operator

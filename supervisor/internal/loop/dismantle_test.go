@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // pair returns a leader and a standby with supervisors of their own.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/stored"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // WriteEvents replaces the record with the events of this member. It returns an error if the

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // removeRecords removes the records of the cluster after a foreign client has overwritten a record

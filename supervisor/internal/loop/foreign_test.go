@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // evil returns records that a client without the secret could write under a key: some name another

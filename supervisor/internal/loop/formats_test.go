@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // newer is a record or a file of a later release.

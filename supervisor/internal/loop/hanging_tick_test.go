@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // Ensure the heartbeats of a leader say that it cannot serve while a tick hangs, and no longer.

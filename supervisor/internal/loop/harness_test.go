@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/logging/logtest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging/logtest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 const prefix = "/service/demo/"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // Ensure the other members learn the warnings of this host, and that they are over.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // DCS is a store with linearizable reads and transactions. Every call ends when its context ends.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // Submit implements status.Operator.

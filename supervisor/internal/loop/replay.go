@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // A seal proves who wrote a record, but not when. Somebody who may write to the DCS can keep a copy

@@ -11,7 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/stored/storedtest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // TestSamplesOfRecords reads the records of earlier releases, before and after this release has

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // An existing cluster gets its seals member by member. Some supervisors may not have the secret

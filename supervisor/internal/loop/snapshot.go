@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // recentDecisions is how many past decisions the command "pgvigil why" can show.

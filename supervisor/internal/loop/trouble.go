@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // writeHealth records whether the DCS accepts what this member writes. Reads may work all the time,

@@ -24,7 +24,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/lab/bare/baretest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/bare/baretest"
 )
 
 // patience limits every wait in these tests. No test measures time with it.

@@ -11,7 +11,7 @@ import (
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"

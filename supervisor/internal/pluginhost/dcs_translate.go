@@ -8,7 +8,7 @@ import (
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // viewFromWire converts the answer to a read. It returns an error if a key is not under the prefix,

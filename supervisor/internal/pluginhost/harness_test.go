@@ -14,8 +14,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/logging/logtest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging/logtest"
 )
 
 // record collects the log of a host.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // blockedAfter is how long a router must pass no clients before it counts as blocked. When a virtual

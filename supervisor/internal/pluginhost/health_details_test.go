@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // TestBlockedRouter ensures that a router counts as blocked or passing only after three checks in a row.

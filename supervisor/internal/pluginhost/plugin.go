@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/schema"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
 )
 
 // ErrDown is wrapped by the error of every call that was not sent because the plugin is not running

@@ -10,9 +10,9 @@ import (
 	"os"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/schema"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"google.golang.org/grpc/status"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
-	"github.com/pgvigil/pgvigil/supervisor/internal/schema"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
 )
 
 // askSchema asks the plugin for the schema of its block.

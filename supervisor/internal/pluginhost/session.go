@@ -18,7 +18,7 @@ import (
 	"github.com/hashicorp/go-plugin/runner"
 	"github.com/pgvigil/pgvigil/proto/handshake"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
-	"github.com/pgvigil/pgvigil/supervisor/internal/schema"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
 	"google.golang.org/grpc"
 )
 

@@ -5,7 +5,7 @@ package pluginhost
 import (
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // Status is the state of one plugin.

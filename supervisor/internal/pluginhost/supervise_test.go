@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/schema"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 func TestPluginIsStartedAndStopped(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/events"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
 // Events returns what the members have recorded about epoch 7, in which mdw replaced standby. The

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // State is a state of the cluster, with what monitoring has to say about it.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 // Answer is the answer to a question about the cluster, in whole sentences.

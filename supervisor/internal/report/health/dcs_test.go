@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
 )
 

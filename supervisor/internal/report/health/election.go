@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 // election is the forecast of an election after the loss of the leader's host.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 // findInMembers returns what is wrong with each member and with its host.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/phrase"
-	"github.com/pgvigil/pgvigil/supervisor/internal/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 // findInRouters returns the routers of other hosts that do not work, and the routers that pass
