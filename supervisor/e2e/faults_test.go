@@ -5,10 +5,7 @@
 package e2e_test
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"syscall"
 	"testing"
 	"time"
@@ -62,32 +59,12 @@ func faults() []fault {
 func TestProcessFaults(t *testing.T) {
 	everyVersion(t, func(t *testing.T, pgBin string) {
 		c := start(t, lab.Options{PGBin: pgBin})
-		checkLateTimers(t, c.Nodes[0].SupervisorPID())
 		for _, f := range part(t, pgBin, faults()) {
 			if !t.Run(f.name, func(t *testing.T) { live(t, c, f) }) {
 				t.Fatal("the cluster is not fit for the next fault")
 			}
 		}
 	})
-}
-
-// checkLateTimers checks that the kernel may delay the timers of every thread of a supervisor. The
-// runtime's own thread needs this most: see package latetimers.
-func checkLateTimers(t *testing.T, supervisor int) {
-	t.Helper()
-	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", supervisor))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, thread := range threads {
-		slack, err := os.ReadFile("/proc/" + thread.Name() + "/timerslack_ns")
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // the thread has ended
-		}
-		if string(slack) != "500000\n" {
-			t.Errorf("timers of thread %s may be late by %q ns: %v", thread.Name(), slack, err)
-		}
-	}
 }
 
 func live(t *testing.T, c *lab.Cluster, f fault) {

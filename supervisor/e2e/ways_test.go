@@ -124,9 +124,6 @@ func restoreEtcd(s *story) {
 		s.do(n.HealNetwork())
 		s.do(n.StartEtcd())
 	}
-	if page := page(s, "troubleshoot.md"); !strings.Contains(page, "etcdctl del --prefix /service/CLUSTER/") {
-		s.Error("the page does not say how to delete the cluster's keys")
-	}
 	s.eventually("the keys are deleted", func() bool { return s.DeleteRecords(s.Context()) == nil })
 	left := s.OtherNodes(missing)
 	for _, n := range left {

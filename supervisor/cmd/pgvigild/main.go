@@ -18,7 +18,6 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
-	_ "github.com/pgvigil/pgvigil/supervisor/internal/latetimers"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging"
 )
 

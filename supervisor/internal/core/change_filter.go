@@ -76,17 +76,14 @@ func (s State) inStep() bool {
 // by this member itself. A renewal by another leader is not quiet, because the lease of the other
 // leader counts from the instant at which this member sees the renewal.
 func QuietView(before, after *View, self string) bool {
-	return allTrue(
-		before.Era == after.Era, before.Patroni == after.Patroni, before.Identity == after.Identity, before.Config == after.Config,
-		before.Epoch == after.Epoch, before.Cohort.Rev == after.Cohort.Rev, before.Operation == after.Operation,
-		before.Reinits.Rev == after.Reinits.Rev, before.Restart.Rev == after.Restart.Rev,
-		before.Schedule.Rev == after.Schedule.Rev, before.Past.Rev == after.Past.Rev,
-		before.Settings.Rev == after.Settings.Rev,
-	) && allTrue(
-		quietLeader(before.Leader, after.Leader, self),
-		slices.EqualFunc(before.Members, after.Members, quietMember),
-		slices.Equal(before.Ballots, after.Ballots), slices.Equal(before.History, after.History),
-	)
+	return before.Era == after.Era && before.Patroni == after.Patroni && before.Identity == after.Identity && before.Config == after.Config &&
+		before.Epoch == after.Epoch && before.Cohort.Rev == after.Cohort.Rev && before.Operation == after.Operation &&
+		before.Reinits.Rev == after.Reinits.Rev && before.Restart.Rev == after.Restart.Rev &&
+		before.Schedule.Rev == after.Schedule.Rev && before.Past.Rev == after.Past.Rev &&
+		before.Settings.Rev == after.Settings.Rev &&
+		quietLeader(before.Leader, after.Leader, self) &&
+		slices.EqualFunc(before.Members, after.Members, quietMember) &&
+		slices.Equal(before.Ballots, after.Ballots) && slices.Equal(before.History, after.History)
 }
 
 func quietLeader(before, after Versioned[Leader], self string) bool {
@@ -111,20 +108,18 @@ func quietMember(before, after Versioned[Member]) bool {
 // QuietPostgres reports whether two reports about a running PostgreSQL differ only in positions.
 func QuietPostgres(before, after *Postgres) bool {
 	a, b := before, after
-	return allTrue(
-		a.Status == StatusRunning, b.Status == StatusRunning, a.Role == b.Role, a.Message == b.Message,
-		a.Empty == b.Empty, a.HalfRewound == b.HalfRewound, a.SystemID == b.SystemID, a.Timeline == b.Timeline,
-		(a.LSN == 0) == (b.LSN == 0),
-		quietReceiver(a.Receiver, b.Receiver), slices.EqualFunc(a.Senders, b.Senders, quietSender),
-		a.PostmasterPID == b.PostmasterPID, a.StartedUnix == b.StartedUnix, a.ServerVersion == b.ServerVersion,
-		slices.Equal(a.PendingRestart, b.PendingRestart), a.Launched == b.Launched, a.DataDir == b.DataDir,
-		a.Closed == b.Closed, a.Lowers == b.Lowers, a.Advice == b.Advice, a.Upstream == b.Upstream,
-		a.Restores == b.Restores, a.Checkpointed == b.Checkpointed, slices.Equal(a.Slots, b.Slots),
-		a.SyncNames == b.SyncNames, a.SyncSettled == b.SyncSettled, a.SyncBarrier == b.SyncBarrier,
-		a.ReplayPaused == b.ReplayPaused, a.SettingsTooLow == b.SettingsTooLow, a.Stalled == b.Stalled,
-		a.FellShort == b.FellShort, a.Confirmed == b.Confirmed, a.Namesake == b.Namesake,
-		slices.Equal(a.Warnings, b.Warnings),
-	)
+	return a.Status == StatusRunning && b.Status == StatusRunning && a.Role == b.Role && a.Message == b.Message &&
+		a.Empty == b.Empty && a.HalfRewound == b.HalfRewound && a.SystemID == b.SystemID && a.Timeline == b.Timeline &&
+		(a.LSN == 0) == (b.LSN == 0) &&
+		quietReceiver(a.Receiver, b.Receiver) && slices.EqualFunc(a.Senders, b.Senders, quietSender) &&
+		a.PostmasterPID == b.PostmasterPID && a.StartedUnix == b.StartedUnix && a.ServerVersion == b.ServerVersion &&
+		slices.Equal(a.PendingRestart, b.PendingRestart) && a.Launched == b.Launched && a.DataDir == b.DataDir &&
+		a.Closed == b.Closed && a.Lowers == b.Lowers && a.Advice == b.Advice && a.Upstream == b.Upstream &&
+		a.Restores == b.Restores && a.Checkpointed == b.Checkpointed && slices.Equal(a.Slots, b.Slots) &&
+		a.SyncNames == b.SyncNames && a.SyncSettled == b.SyncSettled && a.SyncBarrier == b.SyncBarrier &&
+		a.ReplayPaused == b.ReplayPaused && a.SettingsTooLow == b.SettingsTooLow && a.Stalled == b.Stalled &&
+		a.FellShort == b.FellShort && a.Confirmed == b.Confirmed && a.Namesake == b.Namesake &&
+		slices.Equal(a.Warnings, b.Warnings)
 }
 
 func quietReceiver(a, b *Receiver) bool {

@@ -28,10 +28,8 @@ type Memory struct {
 }
 
 func sameMemory(a, b Memory) bool {
-	return allTrue(
-		a.Epoch == b.Epoch, a.Timeline == b.Timeline, a.SystemID == b.SystemID,
-		a.Paused == b.Paused, a.Voted == b.Voted, slices.Equal(a.Members, b.Members),
-	)
+	return a.Epoch == b.Epoch && a.Timeline == b.Timeline && a.SystemID == b.SystemID &&
+		a.Paused == b.Paused && a.Voted == b.Voted && slices.Equal(a.Members, b.Members)
 }
 
 // lastEpoch returns the greatest epoch that this member remembers.

@@ -72,8 +72,6 @@ func (r SettingsRevision) Size() int {
 }
 
 func sameSettings(a, b MemberSettings) bool {
-	return allTrue(
-		a.Revision == b.Revision, a.Checked == b.Checked, a.Refused == b.Refused,
-		slices.Equal(a.Own, b.Own), slices.Equal(a.InFiles, b.InFiles), slices.Equal(a.Differing, b.Differing),
-	)
+	return a.Revision == b.Revision && a.Checked == b.Checked && a.Refused == b.Refused &&
+		slices.Equal(a.Own, b.Own) && slices.Equal(a.InFiles, b.InFiles) && slices.Equal(a.Differing, b.Differing)
 }

@@ -108,8 +108,5 @@ func (f *facts) mayElectNow() bool {
 	return !clusterPaused.holds(f) || f.handoverAsked() || f.primaryOwed()
 }
 
-// allTrue reports whether all conditions hold.
-func allTrue(conditions ...bool) bool { return !slices.Contains(conditions, false) }
-
 // mayTry reports whether an action may be tried again after a failure.
 func (f *facts) mayTry(k ActionKind) bool { return f.o.Now >= f.s.retryOf(k).NotBefore }

@@ -50,20 +50,16 @@ func DepartureDue(s State, o Observation, p Policy) Departure {
 // supervisor: no deadman kills it, its commits wait for no standby, and it has no slots.
 func (f *facts) isLoneServer() bool {
 	unguarded := !f.pg.Launched || f.o.Deadman.Present && f.o.Deadman.ArmedUntil == 0
-	return allTrue(
-		f.s.Hold.Indefinite, f.s.Hold.Record.Paused, unguarded, pgPrimary.holds(f),
-		f.pg.SyncNames == "", len(f.pg.Slots) == 0, len(f.otherMembers()) == 0,
-		f.o.Job == nil, !f.o.Stopping,
-	)
+	return f.s.Hold.Indefinite && f.s.Hold.Record.Paused && unguarded && pgPrimary.holds(f) &&
+		f.pg.SyncNames == "" && len(f.pg.Slots) == 0 && len(f.otherMembers()) == 0 &&
+		f.o.Job == nil && !f.o.Stopping
 }
 
 // isDispensable reports whether the cluster goes on without this standby: another member leads for
 // good, and no commit waits for this standby.
 func (f *facts) isDispensable() bool {
-	return allTrue(
-		f.leader.Holder != f.p.Self.Name, f.leader.Paused, leaderIsOpen.holds(f),
-		!slices.Contains(f.view.Cohort.Value.Members, f.p.Self.Name),
-	)
+	return f.leader.Holder != f.p.Self.Name && f.leader.Paused && leaderIsOpen.holds(f) &&
+		!slices.Contains(f.view.Cohort.Value.Members, f.p.Self.Name)
 }
 
 // anyPending returns a pending operation. It is zero if none is pending.

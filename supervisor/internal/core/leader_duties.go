@@ -348,21 +348,19 @@ func sameMember(a, b Member) bool {
 	if a.ElectionEpoch == 0 && b.ElectionEpoch == 0 {
 		a.LSN, b.LSN, a.Replayed, b.Replayed = 0, 0, 0, 0
 	}
-	return allTrue(
-		a.Name == b.Name, a.Instance == b.Instance, a.Token == b.Token, a.API == b.API, a.Host == b.Host,
-		a.Port == b.Port, a.Version == b.Version, a.Status == b.Status, a.Role == b.Role,
-		a.Message == b.Message, a.SystemID == b.SystemID, a.ServerVersion == b.ServerVersion,
-		a.Timeline == b.Timeline, a.LSN == b.LSN, a.Replayed == b.Replayed, a.WalEpoch == b.WalEpoch,
-		a.Streaming == b.Streaming, a.Upstream == b.Upstream, a.Checkpointed == b.Checkpointed,
-		slices.Equal(a.PendingRestart, b.PendingRestart), a.Postmaster == b.Postmaster, a.Job == b.Job, a.NoFailover == b.NoFailover,
-		a.Priority == b.Priority, maps.Equal(a.Tags, b.Tags), a.Closed == b.Closed, a.Stalled == b.Stalled,
-		slices.Equal(a.Warnings, b.Warnings), slices.Equal(a.Unreached, b.Unreached), a.Detached == b.Detached,
-		a.MayLackWAL == b.MayLackWAL, a.MustReach == b.MustReach, a.ElectionEpoch == b.ElectionEpoch,
-		a.Witness == b.Witness, a.OnlyCopy == b.OnlyCopy, a.CannotServe == b.CannotServe, a.CannotFence == b.CannotFence,
-		slices.Equal(a.CannotConnect, b.CannotConnect), a.TestedFor == b.TestedFor,
-		a.Pools == b.Pools, a.Held == b.Held, a.Stuck == b.Stuck, sameMemory(a.Memory, b.Memory),
-		slices.Equal(a.Notified, b.Notified), sameSettings(a.Settings, b.Settings), slices.Equal(a.Routers, b.Routers),
-	)
+	return a.Name == b.Name && a.Instance == b.Instance && a.Token == b.Token && a.API == b.API && a.Host == b.Host &&
+		a.Port == b.Port && a.Version == b.Version && a.Status == b.Status && a.Role == b.Role &&
+		a.Message == b.Message && a.SystemID == b.SystemID && a.ServerVersion == b.ServerVersion &&
+		a.Timeline == b.Timeline && a.LSN == b.LSN && a.Replayed == b.Replayed && a.WalEpoch == b.WalEpoch &&
+		a.Streaming == b.Streaming && a.Upstream == b.Upstream && a.Checkpointed == b.Checkpointed &&
+		slices.Equal(a.PendingRestart, b.PendingRestart) && a.Postmaster == b.Postmaster && a.Job == b.Job && a.NoFailover == b.NoFailover &&
+		a.Priority == b.Priority && maps.Equal(a.Tags, b.Tags) && a.Closed == b.Closed && a.Stalled == b.Stalled &&
+		slices.Equal(a.Warnings, b.Warnings) && slices.Equal(a.Unreached, b.Unreached) && a.Detached == b.Detached &&
+		a.MayLackWAL == b.MayLackWAL && a.MustReach == b.MustReach && a.ElectionEpoch == b.ElectionEpoch &&
+		a.Witness == b.Witness && a.OnlyCopy == b.OnlyCopy && a.CannotServe == b.CannotServe && a.CannotFence == b.CannotFence &&
+		slices.Equal(a.CannotConnect, b.CannotConnect) && a.TestedFor == b.TestedFor &&
+		a.Pools == b.Pools && a.Held == b.Held && a.Stuck == b.Stuck && sameMemory(a.Memory, b.Memory) &&
+		slices.Equal(a.Notified, b.Notified) && sameSettings(a.Settings, b.Settings) && slices.Equal(a.Routers, b.Routers)
 }
 
 // routeEvery is the interval at which unchanged routes are sent to the routers again.

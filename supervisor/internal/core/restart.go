@@ -201,9 +201,9 @@ func (f *facts) restartResult() (OperationState, string) {
 	switch {
 	case next == "" && (leads || overdue):
 		return Done, "PostgreSQL restarted on " + strings.Join(f.view.Restart.Value.members(), ", ")
-	case allTrue(own, f.postgresDown(), failedStart.Failures >= startAttempts):
+	case own && f.postgresDown() && failedStart.Failures >= startAttempts:
 		return Failed, f.afterPartOfRestart("PostgreSQL of " + next + " does not start: " + failedStart.Message)
-	case allTrue(own, leads, handover.ID == f.restartHandover(), handover.State == Failed):
+	case own && leads && handover.ID == f.restartHandover() && handover.State == Failed:
 		return Failed, f.afterPartOfRestart("PostgreSQL of " + next + " was not restarted: " + handover.Result)
 	case next == "" || !overdue:
 		return Pending, ""

@@ -188,7 +188,7 @@ func (s State) observedPostgres(o Observation) State {
 	s.PositionUnknownSince = trueSince(hidesPosition(pg), s.PositionUnknownSince, o.Now)
 	s.LeftoversSince = trueSince(down && !pg.Empty, s.LeftoversSince, o.Now)
 	s.EndUnknownSince = trueSince(pg.Empty && pg.LSN == 0, s.EndUnknownSince, o.Now)
-	if allTrue(pg.Status == StatusRunning, pg.At >= s.LastJobEnd, o.Job == nil) {
+	if pg.Status == StatusRunning && pg.At >= s.LastJobEnd && o.Job == nil {
 		s.EndedInPause = false // if PostgreSQL ends now, somebody else has ended it
 		s.EndedPrimary = s.EndedPrimary && pg.Role != RolePrimary
 	}
