@@ -29,9 +29,9 @@ linters:
       # What each package may import, and why.
       rules:
         core:
-          files: ["**/supervisor/internal/core/*.go", "!$test"]
+          files: ["**/supervisor/internal/core/*.go", "**/supervisor/internal/cluster/*.go", "!$test"]
           list-mode: strict
-          allow: [cmp, errors, fmt, iter, maps, slices, strconv, strings]
+          allow: [cmp, errors, fmt, iter, maps, slices, strconv, strings, github.com/pgvigil/pgvigil/supervisor/internal/cluster]
         sim: # no clock, and random numbers from a seed only
           files: ["**/supervisor/internal/testkit/sim/*.go", "!$test"]
           list-mode: strict
@@ -46,6 +46,7 @@ linters:
             - strconv
             - strings
             - sync
+            - github.com/pgvigil/pgvigil/supervisor/internal/cluster
             - github.com/pgvigil/pgvigil/supervisor/internal/core
             - github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcsmodel
             - github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel
@@ -55,6 +56,7 @@ linters:
           allow:
             - slices
             - github.com/pgvigil/pgvigil/plugins/sdk/shared/syncnames
+            - github.com/pgvigil/pgvigil/supervisor/internal/cluster
             - github.com/pgvigil/pgvigil/supervisor/internal/core
         dcsmodel: # the same
           files: ["**/supervisor/internal/testkit/dcsmodel/*.go", "!$test"]
@@ -63,6 +65,7 @@ linters:
             - fmt
             - slices
             - strings
+            - github.com/pgvigil/pgvigil/supervisor/internal/cluster
             - github.com/pgvigil/pgvigil/supervisor/internal/core
         modelcheck: # no clock, no randomness at all
           files: ["**/supervisor/internal/testkit/modelcheck/*.go", "!$test"]
@@ -73,6 +76,7 @@ linters:
             - reflect
             - slices
             - strings
+            - github.com/pgvigil/pgvigil/supervisor/internal/cluster
             - github.com/pgvigil/pgvigil/supervisor/internal/core
             - github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcsmodel
             - github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel
@@ -91,6 +95,7 @@ linters:
             - $gostd
             - golang.org/x/sys/unix
             - github.com/pgvigil/pgvigil/plugins/sdk/shared
+            - github.com/pgvigil/pgvigil/supervisor/internal/cluster
             - github.com/pgvigil/pgvigil/supervisor/internal/core
         pluginhost:
           files: ["**/supervisor/internal/pluginhost/*.go", "!$test"]
@@ -120,6 +125,7 @@ linters:
             - github.com/pgvigil/pgvigil/plugins/sdk/shared
             - github.com/pgvigil/pgvigil/supervisor/internal/host/authority
             - github.com/pgvigil/pgvigil/supervisor/internal/config
+            - github.com/pgvigil/pgvigil/supervisor/internal/cluster
             - github.com/pgvigil/pgvigil/supervisor/internal/core
             - github.com/pgvigil/pgvigil/supervisor/internal/host/pgbin
             - github.com/pgvigil/pgvigil/supervisor/internal/text/phrase
@@ -151,6 +157,7 @@ linters:
             - slices
             - strings
             - time
+            - github.com/pgvigil/pgvigil/supervisor/internal/cluster
             - github.com/pgvigil/pgvigil/supervisor/internal/core
             - github.com/pgvigil/pgvigil/supervisor/internal/report/events
             - github.com/pgvigil/pgvigil/supervisor/internal/text/phrase
@@ -164,6 +171,7 @@ linters:
             - slices
             - strings
             - time
+            - github.com/pgvigil/pgvigil/supervisor/internal/cluster
             - github.com/pgvigil/pgvigil/supervisor/internal/core
             - github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata
             - github.com/pgvigil/pgvigil/supervisor/internal/text/phrase

@@ -16,7 +16,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // checkAlertsAgree gives the real metrics of each state of TestOneVerdict to the shipped rules, and
@@ -34,7 +34,7 @@ func checkAlertsAgree(t *testing.T) {
 	for _, state := range apitest.States() {
 		source, metrics := &apitest.Source{}, httptest.NewRecorder()
 		source.Publish(state.Snapshot())
-		server := api.New(api.Config{Source: source, Now: func() core.Instant { return apitest.Now }})
+		server := api.New(api.Config{Source: source, Now: func() cluster.Instant { return apitest.Now }})
 		server.ServeHTTP(metrics, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 		text += fmt.Sprintf("- name: %s\n  interval: 1m\n  input_series:\n", state.Name)
 		for line := range strings.Lines(metrics.Body.String()) {

@@ -21,7 +21,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
@@ -111,14 +111,14 @@ func (b *browser) logIn(user, password string) {
 // sends the values of its fields.
 func requestsOfDialogs() map[string]status.Request {
 	at := time.Date(2030, 1, 2, 3, 4, 0, 0, time.UTC)
-	all := core.RestartRequest{Members: []string{"b"}, InPlace: true, Force: true}
+	all := cluster.RestartRequest{Members: []string{"b"}, InPlace: true, Force: true}
 	return map[string]status.Request{
 		"switchover.send({candidate: 'b', cut: 'on', at: '2030-01-02T03:04'}": {
 			Kind: "switchover", To: "b", Force: true, ScheduledAt: at, Window: time.Minute,
 		},
 		"failover.send({candidate: 'b', loss: 'on'}":               {Kind: "failover", To: "b", Force: true},
 		"restart.send({member: 'b', in_place: 'on', anyway: 'on'}": {Kind: "restart", Restart: all},
-		"restart.send({member: '*'}":                               {Kind: "restart", Restart: core.RestartRequest{Pending: true}},
+		"restart.send({member: '*'}":                               {Kind: "restart", Restart: cluster.RestartRequest{Pending: true}},
 		"reinitialize.send({member: 'b', from: 'c'}":               {Kind: "reinit", From: "c", To: "b"},
 		"forget.check({member: 'b'}":                               {Kind: status.Forget, To: "b", DryRun: true},
 		"forget.send({member: 'b'}":                                {Kind: status.Forget, To: "b"},
@@ -142,16 +142,16 @@ func TestConsoleUnderAttack(t *testing.T) {
 	var changes, scripts, foreignPosts atomic.Int32
 	var asked atomic.Pointer[status.Request]
 	config := api.Config{
-		Source: source, Now: func() core.Instant { return apitest.Now },
+		Source: source, Now: func() cluster.Instant { return apitest.Now },
 		Auth: api.Auth{Users: []api.User{
 			{Name: "ada", Role: api.Admin, Password: func() (string, error) { return "secret", nil }},
 		}},
-		Operator: apitest.Operator(func(_ context.Context, r status.Request) (core.Operation, error) {
+		Operator: apitest.Operator(func(_ context.Context, r status.Request) (cluster.Operation, error) {
 			changes.Add(1)
 			if asked.Store(&r); r.Kind != status.Pause {
-				return core.Operation{}, &core.Refusal{Reason: "not now"}
+				return cluster.Operation{}, &cluster.Refusal{Reason: "not now"}
 			}
-			return core.Operation{}, nil
+			return cluster.Operation{}, nil
 		}),
 	}
 	server := api.New(config)

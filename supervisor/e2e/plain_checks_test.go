@@ -18,7 +18,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
@@ -39,7 +39,7 @@ func TestHAProxyOfPatroniSite(t *testing.T) {
 	must(err)
 	file := filepath.Join(dir, authority.HostFile)
 	server := api.New(api.Config{
-		Source: source, TLS: &api.TLS{CertFile: file, KeyFile: file}, Now: func() core.Instant { return apitest.Now },
+		Source: source, TLS: &api.TLS{CertFile: file, KeyFile: file}, Now: func() cluster.Instant { return apitest.Now },
 	})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(err)

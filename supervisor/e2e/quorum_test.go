@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
 )
@@ -119,7 +119,7 @@ func (s *story) explained(leader *lab.Node) {
 		e = s.explanation(witness)
 		return e.GapSeconds != nil && slices.Equal(e.Missing, []string{s.primary.Name})
 	})
-	if e.From != s.primary.Name || e.Leader != leader.Name || e.Cause != core.CauseLost || e.Planned || e.Lost != "nothing" {
+	if e.From != s.primary.Name || e.Leader != leader.Name || e.Cause != cluster.CauseLost || e.Planned || e.Lost != "nothing" {
 		s.Errorf("%s replaced %s, and the explanation is wrong: %+v", leader.Name, s.primary.Name, e)
 	}
 	noticed, told := s.book.LongestGap(s.mark), time.Duration(*e.GapSeconds*float64(time.Second))

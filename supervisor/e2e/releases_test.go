@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
@@ -254,7 +254,7 @@ func (u *upgrade) checkKept(n *lab.Node, history []json.RawMessage, operation st
 		fmt.Sprintf("%s", now[:len(history)]) != fmt.Sprintf("%s", history) {
 		u.Errorf("history of %s: %s\nbefore: %s", n.Name, now, history)
 	}
-	if now := u.lastOperation(n); now != operation || !strings.Contains(now, string(core.Switchover)) {
+	if now := u.lastOperation(n); now != operation || !strings.Contains(now, string(cluster.Switchover)) {
 		u.Errorf("last operation of %s: %s, before: %s", n.Name, now, operation)
 	}
 	if log, err := os.ReadFile(n.SupervisorLog()); err != nil || strings.Contains(string(log), "record in the dcs ignored") {
@@ -276,9 +276,9 @@ func (u *upgrade) saveSamples(dir string) {
 		u.do(os.MkdirAll(filepath.Dir(path), 0o755))
 		u.do(os.WriteFile(path, content, 0o644))
 	}
-	keys := append(core.AllKeys(), core.KeyEvents+u.Nodes[0].Name)
+	keys := append(cluster.AllKeys(), cluster.KeyEvents+u.Nodes[0].Name)
 	for _, n := range u.Nodes {
-		keys = append(keys, core.KeyMember(n.Name), core.KeyBallot(n.Name))
+		keys = append(keys, cluster.KeyMember(n.Name), cluster.KeyBallot(n.Name))
 		for _, pattern := range []string{"pgvigil.hcl", "*/*.json", "state/*/*.json", "run/*/*.json", "state/*/epoch"} {
 			paths, _ := filepath.Glob(filepath.Join(n.Dir(), pattern))
 			for _, path := range paths {
@@ -288,8 +288,8 @@ func (u *upgrade) saveSamples(dir string) {
 			}
 		}
 	}
-	for epoch := range core.Epoch(20) {
-		keys = append(keys, core.KeyOfHistory(epoch))
+	for epoch := range cluster.Epoch(20) {
+		keys = append(keys, cluster.KeyOfHistory(epoch))
 	}
 	for _, key := range keys {
 		var value json.RawMessage

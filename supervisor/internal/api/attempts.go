@@ -6,14 +6,14 @@ import (
 	"net/netip"
 	"sync"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // After maxWrongPasswords wrong passwords from one address within wrongPasswordWindow, the server
 // refuses requests from that address until the window has passed.
 const (
 	maxWrongPasswords   = 10
-	wrongPasswordWindow = 60 * core.Second
+	wrongPasswordWindow = 60 * cluster.Second
 	// maxFailingAddresses limits the memory for addresses. When there are more addresses, the
 	// server forgets all of them and counts again from zero.
 	maxFailingAddresses = 1000
@@ -28,11 +28,11 @@ type failedLogins struct {
 
 type failureCount struct {
 	count int
-	since core.Instant
+	since cluster.Instant
 }
 
 // isBlocked reports whether too many wrong passwords came from an address.
-func (a *failedLogins) isBlocked(from netip.Addr, now core.Instant) bool {
+func (a *failedLogins) isBlocked(from netip.Addr, now cluster.Instant) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	t := a.byAddress[from]
@@ -40,7 +40,7 @@ func (a *failedLogins) isBlocked(from netip.Addr, now core.Instant) bool {
 }
 
 // recordFailure counts a wrong password.
-func (a *failedLogins) recordFailure(from netip.Addr, now core.Instant) {
+func (a *failedLogins) recordFailure(from netip.Addr, now cluster.Instant) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.byAddress == nil || len(a.byAddress) >= maxFailingAddresses {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // TestPasswordAsSaved ensures that a byte order mark or a space in a password file locks nobody out.
@@ -27,7 +27,7 @@ func TestPasswordAsSaved(t *testing.T) {
 		user := api.User{Name: "u", Role: api.Admin, Password: func() (string, error) { return c.saved, nil }}
 		server := api.New(api.Config{
 			Source: published(apitest.Primary()), Auth: api.Auth{Users: []api.User{user}, ReadersMustLogIn: true},
-			Now: func() core.Instant { return apitest.Now },
+			Now: func() cluster.Instant { return apitest.Now },
 		})
 		r := httptest.NewRequest(http.MethodGet, "/v1/status", nil)
 		r.SetBasicAuth("u", c.given)

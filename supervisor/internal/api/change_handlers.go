@@ -7,7 +7,7 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -19,7 +19,7 @@ func (s *Server) serveSwitchover(w http.ResponseWriter, r *http.Request) {
 	f := bodyFields{
 		"leader": &leader, "candidate": &candidate, "cut_clients": &cut, "scheduled_at": &at, "window": &window,
 	}.readBody(w, r)
-	request := status.Request{Kind: string(core.Switchover), From: leader, To: candidate, Force: cut}
+	request := status.Request{Kind: string(cluster.Switchover), From: leader, To: candidate, Force: cut}
 	if f == nil {
 		f = addSchedule(&request, at, window)
 	}
@@ -44,9 +44,9 @@ func (s *Server) serveFailover(w http.ResponseWriter, r *http.Request) {
 	case force && leader != "":
 		f = badRequest("accept_data_loss: with a leader named, this is a switchover, which loses nothing")
 	}
-	kind := core.Failover
+	kind := cluster.Failover
 	if leader != "" {
-		kind = core.Switchover
+		kind = cluster.Switchover
 	}
 	s.serveOperation(w, r, f, status.Request{Kind: string(kind), From: leader, To: candidate, Force: force})
 }
@@ -68,7 +68,7 @@ func (s *Server) serveReinitialize(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	doNotWaitByDefault(r)
-	s.serveOperation(w, r, f, status.Request{Kind: string(core.Reinit), From: from, To: member})
+	s.serveOperation(w, r, f, status.Request{Kind: string(cluster.Reinit), From: from, To: member})
 }
 
 // serveCancel cancels a pending or scheduled operation. The query parameter id is its ID. The query

@@ -5,7 +5,7 @@ package api
 import (
 	"net/http"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -72,9 +72,9 @@ func isDryRun(r *http.Request) (bool, *failure) {
 func (v *view) dismantlingState() string {
 	switch {
 	case v.Dismantled:
-		return string(core.Done)
+		return string(cluster.Done)
 	case v.View != nil && v.View.Config.Value.Dismantling:
-		return string(core.Pending)
+		return string(cluster.Pending)
 	}
 	return ""
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
@@ -28,18 +29,18 @@ func indented(t *testing.T, body []byte) string {
 
 func TestDocuments(t *testing.T) {
 	creating := standbyWith(func(s *status.Snapshot) {
-		s.Postgres = &core.Postgres{At: apitest.Now, Status: core.StatusAbsent}
+		s.Postgres = &core.Postgres{At: apitest.Now, Status: cluster.StatusAbsent}
 		s.Job = &core.Job{
 			Kind:  core.ActClone,
 			Epoch: 7,
-			Since: apitest.Now - core.Instant(5*core.Second),
+			Since: apitest.Now - cluster.Instant(5*cluster.Second),
 			Phase: "base backup",
 			Done:  10,
 			Total: 100,
 		}
 		s.Stale = []string{"standby1"}
-		s.View.Reinits.Value.Operations = []core.Operation{
-			{ID: "op1", Kind: core.Reinit, To: "standby", By: "127.0.0.1", State: core.Pending},
+		s.View.Reinits.Value.Operations = []cluster.Operation{
+			{ID: "op1", Kind: cluster.Reinit, To: "standby", By: "127.0.0.1", State: cluster.Pending},
 		}
 	})
 	for _, role := range []struct {

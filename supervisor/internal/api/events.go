@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/story"
 )
@@ -75,7 +75,7 @@ func (s *Server) serveV1Explain(w http.ResponseWriter, r *http.Request) {
 }
 
 // epochOf returns the parameter "epoch" of a request. It returns 0 if there is none.
-func epochOf(r *http.Request) (core.Epoch, error) {
+func epochOf(r *http.Request) (cluster.Epoch, error) {
 	text := r.URL.Query().Get("epoch")
 	if text == "" {
 		return 0, nil
@@ -84,5 +84,5 @@ func epochOf(r *http.Request) (core.Epoch, error) {
 	if err != nil || n == 0 {
 		return 0, fmt.Errorf("epoch must be a number above 0, and not %q", truncateText(text))
 	}
-	return core.Epoch(n), nil
+	return cluster.Epoch(n), nil
 }

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // standbyFilter is what a query demands of a standby in addition to its role.
@@ -89,7 +89,7 @@ func (f *standbyFilter) isWithinLag(v *view) bool {
 	if !f.hasMaxLag {
 		return true
 	}
-	at := core.LSN(0)
+	at := cluster.LSN(0)
 	if v.Postgres != nil {
 		at = v.Postgres.Replayed
 		if f.measureReceived {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -33,7 +33,7 @@ func FuzzRequest(f *testing.F) {
 			api.Config{
 				Source:   source,
 				Operator: accepting(source, &took),
-				Now:      func() core.Instant { return apitest.Now },
+				Now:      func() cluster.Instant { return apitest.Now },
 			},
 		)
 		r := httptest.NewRequest(http.MethodGet, "/", strings.NewReader(body))

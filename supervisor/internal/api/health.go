@@ -5,19 +5,19 @@ package api
 import (
 	"net/http"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // healthCheck is a health check. The server responds with 200 for true and 503 for false. An error
 // means that the query cannot be understood: the server responds with 400.
-type healthCheck func(*view, core.Instant, *http.Request, uint64) (bool, error)
+type healthCheck func(*view, cluster.Instant, *http.Request, uint64) (bool, error)
 
 // healthChecks returns the health checks of load balancers, by path.
 func healthChecks() map[string]healthCheck {
 	primary := withoutFilter((*view).isPrimary)
 	sync := withoutFilter((*view).isSynchronous)
 	quorum := withoutFilter((*view).isQuorumStandby)
-	readSync := withoutFilter(func(v *view, now core.Instant) bool { return v.isSynchronous(now) || v.isPrimary(now) })
+	readSync := withoutFilter(func(v *view, now cluster.Instant) bool { return v.isSynchronous(now) || v.isPrimary(now) })
 	return map[string]healthCheck{
 		"/":                      primary,
 		"/primary":               primary,
@@ -34,20 +34,20 @@ func healthChecks() map[string]healthCheck {
 		"/read-only-synchronous": readSync,
 		"/quorum":                quorum,
 		"/read-only-quorum": withoutFilter(
-			func(v *view, now core.Instant) bool { return v.isQuorumStandby(now) || v.isPrimary(now) },
+			func(v *view, now cluster.Instant) bool { return v.isQuorumStandby(now) || v.isPrimary(now) },
 		),
 		"/asynchronous": checkAsynchronous,
 		"/async":        checkAsynchronous,
 		"/health": withoutFilter(
-			func(v *view, now core.Instant) bool { return v.running && v.hasFreshReports(now) },
+			func(v *view, now cluster.Instant) bool { return v.running && v.hasFreshReports(now) },
 		),
 		"/readiness": checkReadiness,
 	}
 }
 
 // withoutFilter makes a health check from a function that does not look at the query.
-func withoutFilter(f func(*view, core.Instant) bool) healthCheck {
-	return func(v *view, now core.Instant, _ *http.Request, _ uint64) (bool, error) { return f(v, now), nil }
+func withoutFilter(f func(*view, cluster.Instant) bool) healthCheck {
+	return func(v *view, now cluster.Instant, _ *http.Request, _ uint64) (bool, error) { return f(v, now), nil }
 }
 
 // serveHealthCheck responds to a health check: to GET with the status document, to HEAD and OPTIONS
@@ -89,39 +89,39 @@ func writeNotReady(w http.ResponseWriter) {
 
 // holdsLeadership reports whether this member's leadership is in force. It compares the end of the
 // lease with the clock, because the loop may hang.
-func (v *view) holdsLeadership(now core.Instant) bool { return v.Hold.Valid(now) }
+func (v *view) holdsLeadership(now cluster.Instant) bool { return v.Hold.Valid(now) }
 
 // isPrimary reports whether this member accepts writes.
-func (v *view) isPrimary(now core.Instant) bool {
-	return v.running && v.role == core.RolePrimary && v.Hold.Valid(now)
+func (v *view) isPrimary(now cluster.Instant) bool {
+	return v.running && v.role == cluster.RolePrimary && v.Hold.Valid(now)
 }
 
 // reliesOnPromises reports whether this member leads only because the others promised to wait. It
 // could not renew its leadership in time.
-func (v *view) reliesOnPromises(now core.Instant) bool {
+func (v *view) reliesOnPromises(now cluster.Instant) bool {
 	return v.isPrimary(now) && !v.Hold.Indefinite && now.Sub(v.Hold.RenewedAt) >= v.Hold.Record.TTL
 }
 
-func (v *view) alwaysFalse(core.Instant) bool { return false }
+func (v *view) alwaysFalse(cluster.Instant) bool { return false }
 
 // acceptsReads reports whether this member is a standby that may get read traffic. It does not look
 // at the filters of the query.
-func (v *view) acceptsReads(now core.Instant) bool {
-	return v.running && v.role == core.RoleStandby && !v.noloadbalance && v.hasFreshReports(now)
+func (v *view) acceptsReads(now cluster.Instant) bool {
+	return v.running && v.role == cluster.RoleStandby && !v.noloadbalance && v.hasFreshReports(now)
 }
 
 // isQuorumStandby reports whether this member is a synchronous standby that may get read traffic.
-func (v *view) isQuorumStandby(now core.Instant) bool {
+func (v *view) isQuorumStandby(now cluster.Instant) bool {
 	return v.countsForCommits && v.acceptsReads(now)
 }
 
 // isSynchronous reports whether every commit waits for this standby.
-func (v *view) isSynchronous(now core.Instant) bool {
+func (v *view) isSynchronous(now cluster.Instant) bool {
 	cohort := v.Cohort()
 	return v.isQuorumStandby(now) && cohort.K == len(cohort.Members)-1
 }
 
-func checkReplica(v *view, now core.Instant, r *http.Request, _ uint64) (bool, error) {
+func checkReplica(v *view, now cluster.Instant, r *http.Request, _ uint64) (bool, error) {
 	f, err := parseFilter(r.URL.RawQuery)
 	if err != nil {
 		return false, err
@@ -129,19 +129,19 @@ func checkReplica(v *view, now core.Instant, r *http.Request, _ uint64) (bool, e
 	return v.acceptsReads(now) && f.matchesView(v), nil
 }
 
-func checkReadOnly(v *view, now core.Instant, r *http.Request, limit uint64) (bool, error) {
+func checkReadOnly(v *view, now cluster.Instant, r *http.Request, limit uint64) (bool, error) {
 	ok, err := checkReplica(v, now, r, limit)
 	return err == nil && (ok || v.isPrimary(now)), err
 }
 
-func checkAsynchronous(v *view, now core.Instant, r *http.Request, limit uint64) (bool, error) {
+func checkAsynchronous(v *view, now cluster.Instant, r *http.Request, limit uint64) (bool, error) {
 	ok, err := checkReplica(v, now, r, limit)
 	return ok && !v.countsForCommits, err
 }
 
 // checkReadiness reports whether this member does its work: it leads, or it is a standby that
 // streams and is close behind the leader.
-func checkReadiness(v *view, now core.Instant, r *http.Request, limit uint64) (bool, error) {
+func checkReadiness(v *view, now cluster.Instant, r *http.Request, limit uint64) (bool, error) {
 	f, err := parseReadiness(r.URL.RawQuery, limit)
 	if err != nil {
 		return false, err
@@ -150,7 +150,7 @@ func checkReadiness(v *view, now core.Instant, r *http.Request, limit uint64) (b
 		return true, nil
 	}
 	streaming := v.Postgres != nil && v.Postgres.Receiver != nil
-	return streaming && v.running && v.role == core.RoleStandby && v.hasFreshReports(now) && f.matchesView(v), nil
+	return streaming && v.running && v.role == cluster.RoleStandby && v.hasFreshReports(now) && f.matchesView(v), nil
 }
 
 // serveLiveness responds with 200 if the loop is running, otherwise with 503. The response has no
@@ -163,9 +163,9 @@ func (s *Server) serveLiveness(w http.ResponseWriter, _ *http.Request) {
 	w.WriteHeader(code)
 }
 
-func (v *view) isLoopAlive(now core.Instant) bool {
+func (v *view) isLoopAlive(now cluster.Instant) bool {
 	limit := 2 * v.TTL
-	if v.role == core.RolePrimary {
+	if v.role == cluster.RolePrimary {
 		limit = v.TTL
 	}
 	return now.Sub(v.At) < limit

@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -19,7 +20,7 @@ import (
 func serving(snap *status.Snapshot) *api.Server {
 	source := &apitest.Source{}
 	source.Publish(snap)
-	return api.New(api.Config{Source: source, Now: func() core.Instant { return apitest.Now }})
+	return api.New(api.Config{Source: source, Now: func() cluster.Instant { return apitest.Now }})
 }
 
 func ask(s http.Handler, method, target string) *httptest.ResponseRecorder {
@@ -59,8 +60,8 @@ func standbyWith(change func(*status.Snapshot)) *status.Snapshot {
 }
 
 func quorate(s *status.Snapshot) {
-	s.View.Cohort = core.Versioned[core.Cohort]{
-		Value: core.Cohort{Epoch: 7, Members: []string{"mdw", "standby", "standby1"}, K: 1},
+	s.View.Cohort = cluster.Versioned[cluster.Cohort]{
+		Value: cluster.Cohort{Epoch: 7, Members: []string{"mdw", "standby", "standby1"}, K: 1},
 		Rev:   5,
 	}
 }
@@ -97,17 +98,17 @@ func leaderCases() []healthCase {
 		}), "/leader " + follows},
 		{
 			"leader whose PostgreSQL starts",
-			primaryWith(func(s *status.Snapshot) { s.Postgres.Status = core.StatusStarting }),
+			primaryWith(func(s *status.Snapshot) { s.Postgres.Status = cluster.StatusStarting }),
 			"/leader /readiness /liveness",
 		},
 		{
 			"leader whose PostgreSQL hangs",
-			primaryWith(func(s *status.Snapshot) { s.Postgres.Status = core.StatusHung }),
+			primaryWith(func(s *status.Snapshot) { s.Postgres.Status = cluster.StatusHung }),
 			"/leader /readiness /liveness",
 		},
 		{
 			"leader whose loop hangs, inside the ttl",
-			primaryWith(func(s *status.Snapshot) { s.At -= core.Instant(29 * core.Second) }),
+			primaryWith(func(s *status.Snapshot) { s.At -= cluster.Instant(29 * cluster.Second) }),
 			leading,
 		},
 		{"leader in quorum mode", primaryWith(quorate), leading},
@@ -139,15 +140,15 @@ func standbyCases() []healthCase {
 		{"standby every commit waits for", standbyWith(synchronous), "/replica /read-only /quorum /read-only-quorum /sync /synchronous /read-only-sync /read-only-synchronous /health /readiness /liveness"},
 		{
 			"standby whose loop hangs",
-			standbyWith(func(s *status.Snapshot) { s.At -= core.Instant(60 * core.Second) }),
+			standbyWith(func(s *status.Snapshot) { s.At -= cluster.Instant(60 * cluster.Second) }),
 			"",
 		},
 		{
 			"standby whose plugin is silent",
-			standbyWith(func(s *status.Snapshot) { s.Postgres.At -= core.Instant(60 * core.Second) }),
+			standbyWith(func(s *status.Snapshot) { s.Postgres.At -= cluster.Instant(60 * cluster.Second) }),
 			"/liveness",
 		},
-		{"stopped", standbyWith(func(s *status.Snapshot) { s.Postgres.Status = core.StatusStopped }), "/liveness"},
+		{"stopped", standbyWith(func(s *status.Snapshot) { s.Postgres.Status = cluster.StatusStopped }), "/liveness"},
 		{"nothing observed", standbyWith(func(s *status.Snapshot) { s.Postgres, s.View = nil, nil }), "/liveness"},
 		{"just started", nil, ""},
 	}
@@ -192,7 +193,7 @@ func checkHealth(t *testing.T, server http.Handler, path string, want int) {
 
 func TestLivenessOfPrimaryEndsWithTTL(t *testing.T) {
 	s := apitest.Primary()
-	s.At -= core.Instant(apitest.TTL)
+	s.At -= cluster.Instant(apitest.TTL)
 	if got := ask(serving(s), http.MethodGet, "/liveness").Code; got != http.StatusServiceUnavailable {
 		t.Errorf("got %d", got)
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -29,10 +30,10 @@ func (s *Server) restartHindrances(v *view, steps []RestartStep) []Hindrance {
 	if n < 0 || leader != v.Name {
 		return nil
 	}
-	if steps[n].Action != string(core.Switchover) {
+	if steps[n].Action != string(cluster.Switchover) {
 		return s.ownHindrances()
 	}
-	forecast, err := s.config.Operator.PreviewSwitchover(status.Request{Kind: string(core.Switchover), From: leader})
+	forecast, err := s.config.Operator.PreviewSwitchover(status.Request{Kind: string(cluster.Switchover), From: leader})
 	if err != nil {
 		return nil
 	}

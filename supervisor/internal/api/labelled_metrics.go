@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -16,9 +16,9 @@ import (
 func labelledMetrics() []metric {
 	all := []metric{
 		{name: "pgvigil_build_info", help: "1, with the version as a label.", labels: []string{"version"},
-			collect: func(v *view, _ core.Instant, send func(float64, ...string)) { send(1, v.Version) }},
+			collect: func(v *view, _ cluster.Instant, send func(float64, ...string)) { send(1, v.Version) }},
 		{name: "pgvigil_decision_info", help: "1, with the rule in force as a label.", labels: []string{"rule"},
-			collect: func(v *view, _ core.Instant, send func(float64, ...string)) { send(1, string(v.Reason.Rule)) }},
+			collect: func(v *view, _ cluster.Instant, send func(float64, ...string)) { send(1, string(v.Reason.Rule)) }},
 		{name: "pgvigil_leadership_start_timestamp_seconds",
 			help:   "When the last leadership began, Unix seconds, with the leader and the cause as labels.",
 			labels: []string{"leader", "cause"}, collect: collectLeadershipStart},
@@ -43,8 +43,8 @@ func labelledMetrics() []metric {
 
 // pluginMetrics returns the metrics that have a value for each plugin.
 func pluginMetrics() []metric {
-	forEach := func(value func(status.Plugin) float64) func(*view, core.Instant, func(float64, ...string)) {
-		return func(v *view, _ core.Instant, send func(float64, ...string)) {
+	forEach := func(value func(status.Plugin) float64) func(*view, cluster.Instant, func(float64, ...string)) {
+		return func(v *view, _ cluster.Instant, send func(float64, ...string)) {
 			for _, p := range v.Plugins {
 				send(value(p), p.Name)
 			}
@@ -69,7 +69,7 @@ func certificateMetric(ends func() map[string]time.Time) metric {
 	return metric{
 		name: "pgvigil_certificate_end_timestamp_seconds", help: "Until when the host's certificate in a file is valid, Unix seconds.",
 		labels: []string{"file"},
-		collect: func(_ *view, _ core.Instant, send func(float64, ...string)) {
+		collect: func(_ *view, _ cluster.Instant, send func(float64, ...string)) {
 			if ends == nil {
 				return
 			}
@@ -80,7 +80,7 @@ func certificateMetric(ends func() map[string]time.Time) metric {
 	}
 }
 
-func collectLeadershipStart(v *view, _ core.Instant, send func(float64, ...string)) {
+func collectLeadershipStart(v *view, _ cluster.Instant, send func(float64, ...string)) {
 	if v.View == nil || len(v.View.History) == 0 {
 		return
 	}
@@ -88,7 +88,7 @@ func collectLeadershipStart(v *view, _ core.Instant, send func(float64, ...strin
 	send(float64(last.At)/1e9, last.Leader, string(last.Cause))
 }
 
-func collectFindings(v *view, now core.Instant, send func(float64, ...string)) {
+func collectFindings(v *view, now cluster.Instant, send func(float64, ...string)) {
 	counts := map[[3]string]float64{}
 	for _, f := range health.Judge(v.Snapshot, now).Findings {
 		counts[[3]string{string(f.Code), string(f.Severity), f.Member}]++
@@ -98,7 +98,7 @@ func collectFindings(v *view, now core.Instant, send func(float64, ...string)) {
 	}
 }
 
-func collectReplacements(v *view, now core.Instant, send func(float64, ...string)) {
+func collectReplacements(v *view, now cluster.Instant, send func(float64, ...string)) {
 	if v.View == nil {
 		return
 	}
@@ -110,7 +110,7 @@ func collectReplacements(v *view, now core.Instant, send func(float64, ...string
 	}
 }
 
-func collectReplayLag(v *view, _ core.Instant, send func(float64, ...string)) {
+func collectReplayLag(v *view, _ cluster.Instant, send func(float64, ...string)) {
 	for _, m := range v.describeMembers() {
 		if m.ReplayLag != nil {
 			send(float64(*m.ReplayLag), m.Name)
@@ -118,7 +118,7 @@ func collectReplayLag(v *view, _ core.Instant, send func(float64, ...string)) {
 	}
 }
 
-func collectHeartbeatAge(v *view, _ core.Instant, send func(float64, ...string)) {
+func collectHeartbeatAge(v *view, _ cluster.Instant, send func(float64, ...string)) {
 	for _, h := range v.Heard {
 		if h.At != 0 {
 			send(toSeconds(v.At.Sub(h.At)), h.Name)
@@ -126,13 +126,13 @@ func collectHeartbeatAge(v *view, _ core.Instant, send func(float64, ...string))
 	}
 }
 
-func collectDroppedHeartbeats(v *view, _ core.Instant, send func(float64, ...string)) {
+func collectDroppedHeartbeats(v *view, _ cluster.Instant, send func(float64, ...string)) {
 	for fault, n := range v.Heartbeats.Dropped {
 		send(float64(n), fault)
 	}
 }
 
-func collectDCSLatency(v *view, _ core.Instant, send func(float64, ...string)) {
+func collectDCSLatency(v *view, _ cluster.Instant, send func(float64, ...string)) {
 	if v.DCSLatency.Count() == 0 {
 		return
 	}

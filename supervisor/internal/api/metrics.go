@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // metricsHandler returns the handler that serves the metrics in Prometheus' text format, or in the
@@ -35,7 +35,7 @@ type metric struct {
 	labels     []string
 	// collect calls send for each value that the metric has at an instant. It passes the values of
 	// the additional labels in their order.
-	collect func(v *view, now core.Instant, send func(x float64, labels ...string))
+	collect func(v *view, now cluster.Instant, send func(x float64, labels ...string))
 }
 
 // allMetrics returns the metrics of a server, other than those of the Go runtime and of the
@@ -53,13 +53,13 @@ func allMetrics(certificates func() map[string]time.Time) []metric {
 type gauge struct {
 	name, help string
 	counter    bool
-	value      func(*view, core.Instant) (float64, bool)
+	value      func(*view, cluster.Instant) (float64, bool)
 }
 
 func (g gauge) asMetric() metric {
 	return metric{
 		name: g.name, help: g.help, counter: g.counter,
-		collect: func(v *view, now core.Instant, send func(float64, ...string)) {
+		collect: func(v *view, now cluster.Instant, send func(float64, ...string)) {
 			if x, ok := g.value(v, now); ok {
 				send(x)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
@@ -23,7 +24,7 @@ func TestMetrics(t *testing.T) {
 		source := &apitest.Source{}
 		source.Publish(snap)
 		got := ask(api.New(api.Config{
-			Source: source, Now: func() core.Instant { return apitest.Now },
+			Source: source, Now: func() cluster.Instant { return apitest.Now },
 			Certificates: func() map[string]time.Time { return map[string]time.Time{"host.pem": time.Unix(1772366400, 0)} },
 		}), "GET", "/metrics")
 		if got.Code != 200 || !strings.HasPrefix(got.Header().Get("Content-Type"), "text/plain") {
@@ -37,13 +38,13 @@ func TestMetrics(t *testing.T) {
 // a second. Then a scheduled operation was missed.
 func eventful() *status.Snapshot {
 	s := apitest.Quorum()
-	s.Handover.StageTimes = []core.Span{0, 0, core.Second / 4, 0, core.Second / 4, 0}
-	s.View.History[2].Value.Cause = core.CauseSwitchover
-	s.View.Schedule.Value.Operations = []core.ScheduledOperation{
-		{Operation: core.Operation{State: core.Missed}, Until: 1772360000e9},
-		{Operation: core.Operation{State: core.Scheduled}, Until: 1772370000e9},
+	s.Handover.StageTimes = []cluster.Span{0, 0, cluster.Second / 4, 0, cluster.Second / 4, 0}
+	s.View.History[2].Value.Cause = cluster.CauseSwitchover
+	s.View.Schedule.Value.Operations = []cluster.ScheduledOperation{
+		{Operation: cluster.Operation{State: cluster.Missed}, Until: 1772360000e9},
+		{Operation: cluster.Operation{State: cluster.Scheduled}, Until: 1772370000e9},
 	}
-	s.DCSLatency.Add(core.Millisecond)
+	s.DCSLatency.Add(cluster.Millisecond)
 	return s
 }
 
@@ -55,7 +56,7 @@ func TestPrimaryMetric(t *testing.T) {
 	}{
 		"leader runs":         {"1", func(*status.Snapshot) {}},
 		"nobody leads":        {"0", func(s *status.Snapshot) { s.LeaderLive = false }},
-		"stopped in a pause":  {"0", func(s *status.Snapshot) { s.View.Members[0].Value.Status = core.StatusStopped }},
+		"stopped in a pause":  {"0", func(s *status.Snapshot) { s.View.Members[0].Value.Status = cluster.StatusStopped }},
 		"disk of the primary": {"0", func(s *status.Snapshot) { s.View.Members[0].Value.Stalled = true }},
 	} {
 		body := ask(serving(standbyWith(c.change)), "GET", "/metrics").Body.String()
@@ -95,11 +96,11 @@ func TestMetricsOfEmptySnapshot(t *testing.T) {
 func TestStateMetricHasPatronisNumbers(t *testing.T) {
 	for want, change := range map[string]func(*status.Snapshot){
 		"5":  func(*status.Snapshot) {},
-		"12": func(s *status.Snapshot) { s.Postgres.Status = core.StatusStopped },
-		"14": func(s *status.Snapshot) { s.Postgres.Status = core.StatusCrashed },
+		"12": func(s *status.Snapshot) { s.Postgres.Status = cluster.StatusStopped },
+		"14": func(s *status.Snapshot) { s.Postgres.Status = cluster.StatusCrashed },
 		"4":  func(s *status.Snapshot) { s.Job = &core.Job{Kind: core.ActClone} },
 		"0":  func(s *status.Snapshot) { s.Job = &core.Job{Kind: core.ActBootstrap} },
-		"-1": func(s *status.Snapshot) { s.Postgres.Status = core.StatusHung },
+		"-1": func(s *status.Snapshot) { s.Postgres.Status = cluster.StatusHung },
 	} {
 		body := ask(serving(standbyWith(change)), "GET", "/metrics").Body.String()
 		if !strings.Contains(body, `patroni_postgres_state{name="standby",scope="demo"} `+want+"\n") {

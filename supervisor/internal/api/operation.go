@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -25,7 +26,7 @@ const (
 
 // pendingOperation returns the handover that has not ended yet, or nil if there is none.
 func (v *view) pendingOperation() *Operation {
-	if op := v.lastOperation(); op != nil && op.State == string(core.Pending) {
+	if op := v.lastOperation(); op != nil && op.State == string(cluster.Pending) {
 		return op
 	}
 	return nil
@@ -120,14 +121,14 @@ func (s *Server) logChange(r status.Request, f *failure) {
 // pendingConflict returns an error with the pending operation if the request has to wait for the
 // end of that operation. Otherwise it returns nil.
 func (v *view) pendingConflict(r status.Request) *failure {
-	asked := core.Operation{Kind: core.OperationKind(r.Kind), From: r.From, To: r.To, Force: r.Force}
+	asked := cluster.Operation{Kind: cluster.OperationKind(r.Kind), From: r.From, To: r.To, Force: r.Force}
 	if v.View == nil || !r.ScheduledAt.IsZero() {
 		return nil
 	}
-	if restart := v.View.Restart.Value; asked.Kind == core.Restart && restart.State == core.Pending {
+	if restart := v.View.Restart.Value; asked.Kind == cluster.Restart && restart.State == cluster.Pending {
 		return &failure{http.StatusConflict, restart.String() + " is under way", describeOperation(restart.Operation)}
 	}
-	if !slices.Contains(core.OperationKinds(), asked.Kind) {
+	if !slices.Contains(cluster.OperationKinds(), asked.Kind) {
 		return nil
 	}
 	if pending, refused := core.InTheWay(v.View, asked); refused != nil {
@@ -137,7 +138,7 @@ func (v *view) pendingConflict(r status.Request) *failure {
 }
 
 type submitResult struct {
-	operation core.Operation
+	operation cluster.Operation
 	err       error
 }
 
@@ -168,7 +169,7 @@ func (s *Server) submitWithTimeout(ctx context.Context, request status.Request) 
 // failureFromError returns an error with status code 412 if the request was refused, and with 503
 // if the DCS did not store the request.
 func failureFromError(err error) *failure {
-	var refused *core.Refusal
+	var refused *cluster.Refusal
 	if errors.As(err, &refused) {
 		return &failure{code: http.StatusPreconditionFailed, reason: refused.Reason}
 	}
@@ -185,7 +186,7 @@ func (s *Server) awaitOperation(w http.ResponseWriter, r *http.Request, op *Oper
 	for {
 		now := s.currentView().describeOperations().LatestLike(op)
 		switch {
-		case now != nil && now.ID == op.ID && now.State != string(core.Pending):
+		case now != nil && now.ID == op.ID && now.State != string(cluster.Pending):
 			writeOperationResult(w, now)
 			return
 		case now != nil && now.ID == op.ID:
@@ -215,7 +216,7 @@ func describeReplacement(op, by *Operation) string {
 }
 
 func writeOperationResult(w http.ResponseWriter, op *Operation) {
-	if op.State == string(core.Done) {
+	if op.State == string(cluster.Done) {
 		writeJSON(w, http.StatusOK, Accepted{Version, op.describeState(), op})
 		return
 	}

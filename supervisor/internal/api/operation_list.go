@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 func (s *Server) serveV1Operations(w http.ResponseWriter, _ *http.Request) {
@@ -34,7 +34,7 @@ func (v *view) listOperations() []Operation {
 		}
 		op := describeOperation(p.Operation)
 		for _, name := range p.Members {
-			op.Steps = append(op.Steps, RestartStep{Member: name, Action: string(core.Restart), Done: p.State == core.Done})
+			op.Steps = append(op.Steps, RestartStep{Member: name, Action: string(cluster.Restart), Done: p.State == cluster.Done})
 		}
 		out = append(out, *op)
 	}

@@ -20,12 +20,12 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 func serverOf(source api.Source, operator apitest.Operator) *api.Server {
-	return api.New(api.Config{Source: source, Operator: operator, Now: func() core.Instant { return apitest.Now }})
+	return api.New(api.Config{Source: source, Operator: operator, Now: func() cluster.Instant { return apitest.Now }})
 }
 
 func record(s http.Handler, r *http.Request) *httptest.ResponseRecorder {
@@ -41,24 +41,24 @@ func send(s http.Handler, method, target, body string) *httptest.ResponseRecorde
 }
 
 // withOperation returns the snapshot of mdw with an operation.
-func withOperation(op core.Operation) *status.Snapshot {
+func withOperation(op cluster.Operation) *status.Snapshot {
 	return primaryWith(func(s *status.Snapshot) {
-		s.View.Operation = core.Versioned[core.Operation]{Value: op, Rev: 950}
+		s.View.Operation = cluster.Versioned[cluster.Operation]{Value: op, Rev: 950}
 	})
 }
 
 // accepting returns an Operator that accepts a request, publishes it as a pending operation, and
 // stores it in took.
 func accepting(source *apitest.Source, took *status.Request) apitest.Operator {
-	return func(_ context.Context, r status.Request) (core.Operation, error) {
+	return func(_ context.Context, r status.Request) (cluster.Operation, error) {
 		*took = r
-		op := core.Operation{
+		op := cluster.Operation{
 			ID:    "op1",
-			Kind:  core.OperationKind(r.Kind),
+			Kind:  cluster.OperationKind(r.Kind),
 			From:  r.From,
 			To:    r.To,
 			By:    r.By,
-			State: core.Pending,
+			State: cluster.Pending,
 		}
 		if r.Kind != status.Pause && r.Kind != status.Resume {
 			source.Publish(withOperation(op))
@@ -100,18 +100,18 @@ func TestAcceptedRequests(t *testing.T) {
 			ScheduledAt: time.Date(2030, 1, 1, 1, 0, 0, 0, time.UTC),
 		}},
 		{"POST", "/restart?wait=false", `{"role":"master","postgres_version":"17.3","timeout":"10"}`, 202, status.Request{
-			Kind: "restart", By: "root@localhost", Restart: core.RestartRequest{Members: []string{"mdw"}, InPlace: true},
+			Kind: "restart", By: "root@localhost", Restart: cluster.RestartRequest{Members: []string{"mdw"}, InPlace: true},
 		}},
 		{"POST", "/restart", `{"schedule":"2030-01-01 01:00:00+00:00","restart_pending":true}`, 202, status.Request{
 			Kind: "restart", By: "root@localhost", Window: time.Minute,
 			ScheduledAt: time.Date(2030, 1, 1, 1, 0, 0, 0, time.UTC),
-			Restart:     core.RestartRequest{Members: []string{"mdw"}, InPlace: true, Pending: true},
+			Restart:     cluster.RestartRequest{Members: []string{"mdw"}, InPlace: true, Pending: true},
 		}},
 		{"POST", "/v1/restart", `{"members":["standby"],"anyway":true}`, 202, status.Request{
-			Kind: "restart", By: "root@localhost", Restart: core.RestartRequest{Members: []string{"standby"}, Force: true},
+			Kind: "restart", By: "root@localhost", Restart: cluster.RestartRequest{Members: []string{"standby"}, Force: true},
 		}},
 		{"POST", "/v1/restart", `{"pending":true,"in_place":true}`, 202, status.Request{
-			Kind: "restart", By: "root@localhost", Restart: core.RestartRequest{Pending: true, InPlace: true},
+			Kind: "restart", By: "root@localhost", Restart: cluster.RestartRequest{Pending: true, InPlace: true},
 		}},
 		{"DELETE", "/v1/members?member=standby", ``, 200,
 			status.Request{Kind: "forget", To: "standby", By: "root@localhost"}},
@@ -139,9 +139,9 @@ func TestAcceptedRequests(t *testing.T) {
 func TestBadRequestsNeverReachTheOperator(t *testing.T) {
 	source := &apitest.Source{}
 	source.Publish(apitest.Primary())
-	server := serverOf(source, func(context.Context, status.Request) (core.Operation, error) {
+	server := serverOf(source, func(context.Context, status.Request) (cluster.Operation, error) {
 		t.Error("the operator was asked")
-		return core.Operation{}, nil
+		return cluster.Operation{}, nil
 	})
 	for _, c := range []struct {
 		method, target, body string
@@ -191,15 +191,15 @@ func TestRefusedRequests(t *testing.T) {
 		code int
 		says string
 	}{
-		{&core.Refusal{Reason: "standby lags too far"}, 412, "standby lags too far"},
-		{fmt.Errorf("submit: %w", &core.Refusal{Reason: "no such member"}), 412, "no such member"},
+		{&cluster.Refusal{Reason: "standby lags too far"}, 412, "standby lags too far"},
+		{fmt.Errorf("submit: %w", &cluster.Refusal{Reason: "no such member"}), 412, "no such member"},
 		{errors.New("the DCS did not answer"), 503, "the DCS did not answer"},
 	} {
 		source := &apitest.Source{}
 		source.Publish(apitest.Primary())
 		server := serverOf(
 			source,
-			func(context.Context, status.Request) (core.Operation, error) { return core.Operation{}, c.err },
+			func(context.Context, status.Request) (cluster.Operation, error) { return cluster.Operation{}, c.err },
 		)
 		for _, target := range []string{"/switchover", "/reinitialize"} {
 			if got := send(server, "POST", target, ""); got.Code != c.code ||
@@ -212,7 +212,7 @@ func TestRefusedRequests(t *testing.T) {
 
 func TestAnotherOperationIsPending(t *testing.T) {
 	source, took := &apitest.Source{}, status.Request{}
-	source.Publish(withOperation(core.Operation{ID: "op0", Kind: core.Failover, To: "standby1", State: core.Pending}))
+	source.Publish(withOperation(cluster.Operation{ID: "op0", Kind: cluster.Failover, To: "standby1", State: cluster.Pending}))
 	server := serverOf(source, accepting(source, &took))
 	for _, target := range []string{"/switchover", "/reinitialize"} {
 		if got := send(server, "POST", target, ""); got.Code != 409 ||
@@ -228,11 +228,11 @@ func TestAnotherOperationIsPending(t *testing.T) {
 // Ensure only a reinit of the same member waits for a reinit. Ensure the response to a reinit waits
 // for the end of this reinit.
 func TestReinitIsPending(t *testing.T) {
-	with := func(state core.OperationState) *status.Snapshot {
+	with := func(state cluster.OperationState) *status.Snapshot {
 		return primaryWith(func(s *status.Snapshot) {
-			s.View.Reinits.Value.Operations = []core.Operation{
-				{ID: "op0", Kind: core.Reinit, To: "standby", State: core.Pending},
-				{ID: "op1", Kind: core.Reinit, To: "standby1", State: state},
+			s.View.Reinits.Value.Operations = []cluster.Operation{
+				{ID: "op0", Kind: cluster.Reinit, To: "standby", State: cluster.Pending},
+				{ID: "op1", Kind: cluster.Reinit, To: "standby1", State: state},
 			}
 		})
 	}
@@ -247,11 +247,11 @@ func TestReinitIsPending(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			source := &apitest.Source{}
-			source.Publish(with(core.Failed))
-			server := serverOf(source, func(_ context.Context, r status.Request) (core.Operation, error) {
-				source.Publish(with(core.Pending))
-				time.AfterFunc(time.Second, func() { source.Publish(with(core.Done)) })
-				return core.Operation{ID: "op1", Kind: core.OperationKind(r.Kind), To: r.To, State: core.Pending}, nil
+			source.Publish(with(cluster.Failed))
+			server := serverOf(source, func(_ context.Context, r status.Request) (cluster.Operation, error) {
+				source.Publish(with(cluster.Pending))
+				time.AfterFunc(time.Second, func() { source.Publish(with(cluster.Done)) })
+				return cluster.Operation{ID: "op1", Kind: cluster.OperationKind(r.Kind), To: r.To, State: cluster.Pending}, nil
 			})
 			if got := send(server, "POST", c.target, c.body); got.Code != c.code || !strings.Contains(got.Body.String(), c.says) {
 				t.Errorf("%s %s: got %d %s", c.target, c.body, got.Code, got.Body)
@@ -264,9 +264,9 @@ func TestReinitIsPending(t *testing.T) {
 func TestRestartIsPending(t *testing.T) {
 	source := &apitest.Source{}
 	source.Publish(primaryWith(func(s *status.Snapshot) {
-		s.View.Restart.Value = core.RollingRestart{
-			Operation: core.Operation{ID: "op0", Kind: core.Restart, State: core.Pending},
-			Targets:   []core.RestartTarget{{Name: "standby"}},
+		s.View.Restart.Value = cluster.RollingRestart{
+			Operation: cluster.Operation{ID: "op0", Kind: cluster.Restart, State: cluster.Pending},
+			Targets:   []cluster.RestartTarget{{Name: "standby"}},
 		}
 	}))
 	got := send(serverOf(source, nil), "POST", "/v1/restart", "{}")
@@ -278,7 +278,7 @@ func TestRestartIsPending(t *testing.T) {
 // Ensure a forced failover replaces a failover without force, which may never end.
 func TestForcedFailoverReplacesPlainOne(t *testing.T) {
 	source, took := &apitest.Source{}, status.Request{}
-	source.Publish(withOperation(core.Operation{ID: "op0", Kind: core.Failover, To: "standby", State: core.Pending}))
+	source.Publish(withOperation(cluster.Operation{ID: "op0", Kind: cluster.Failover, To: "standby", State: cluster.Pending}))
 	got := send(
 		serverOf(source, accepting(source, &took)),
 		"POST",
@@ -297,17 +297,17 @@ func TestCancel(t *testing.T) {
 		says string
 	}{
 		{nil, 200, "failover cancelled"},
-		{&core.Refusal{Reason: "past the point of no return"}, 409, "past the point of no return"},
+		{&cluster.Refusal{Reason: "past the point of no return"}, 409, "past the point of no return"},
 		{errors.New("the DCS did not answer"), 503, "the DCS did not answer"},
 	} {
 		for target, member := range map[string]string{"/switchover": "", "/v1/operation": "", "/v1/operation?member=b": "b"} {
 			source, took := &apitest.Source{}, status.Request{}
 			source.Publish(
-				withOperation(core.Operation{ID: "op0", Kind: core.Failover, To: "standby", State: core.Pending}),
+				withOperation(cluster.Operation{ID: "op0", Kind: cluster.Failover, To: "standby", State: cluster.Pending}),
 			)
-			server := serverOf(source, func(_ context.Context, r status.Request) (core.Operation, error) {
+			server := serverOf(source, func(_ context.Context, r status.Request) (cluster.Operation, error) {
 				took = r
-				return core.Operation{ID: "op0", Kind: core.Failover, State: core.Failed}, c.err
+				return cluster.Operation{ID: "op0", Kind: cluster.Failover, State: cluster.Failed}, c.err
 			})
 			got := send(server, "DELETE", target, "")
 			if got.Code != c.code || !strings.Contains(got.Body.String(), c.says) || took.Kind != status.Cancel || took.To != member {
@@ -327,15 +327,15 @@ func TestRequestBeforeFirstSnapshot(t *testing.T) {
 // response must wait for the end.
 func TestSwitchoverIsWaitedFor(t *testing.T) {
 	for _, c := range []struct {
-		end  core.Operation
+		end  cluster.Operation
 		code int
 		says string
 	}{
-		{core.Operation{ID: "op1", Kind: core.Switchover, State: core.Done, Result: "standby leads"},
+		{cluster.Operation{ID: "op1", Kind: cluster.Switchover, State: cluster.Done, Result: "standby leads"},
 			200, "switchover done: standby leads"},
-		{core.Operation{ID: "op1", Kind: core.Switchover, State: core.Failed, Result: "standby died"},
+		{cluster.Operation{ID: "op1", Kind: cluster.Switchover, State: cluster.Failed, Result: "standby died"},
 			503, "switchover failed: standby died"},
-		{core.Operation{ID: "op2", Kind: core.Failover, To: "standby1", State: core.Pending}, 503,
+		{cluster.Operation{ID: "op2", Kind: cluster.Failover, To: "standby1", State: cluster.Pending}, 503,
 			"replaced by another operation: failover to standby1"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -375,9 +375,9 @@ func TestHungOperator(t *testing.T) {
 		source := &apitest.Source{}
 		source.Publish(apitest.Primary())
 		release := make(chan struct{})
-		server := serverOf(source, func(context.Context, status.Request) (core.Operation, error) {
+		server := serverOf(source, func(context.Context, status.Request) (cluster.Operation, error) {
 			<-release
-			return core.Operation{}, errors.New("too late")
+			return cluster.Operation{}, errors.New("too late")
 		})
 		start := time.Now()
 		if got := send(server, "POST", "/switchover", ""); got.Code != 503 || time.Since(start) != 8*time.Second {
@@ -580,7 +580,7 @@ func TestHealthChecksStayOpen(t *testing.T) {
 	server := api.New(
 		api.Config{
 			Source: published(apitest.Primary()),
-			Now:    func() core.Instant { return apitest.Now },
+			Now:    func() cluster.Instant { return apitest.Now },
 			Auth:   api.Auth{ReadersMustLogIn: true},
 		},
 	)
@@ -605,7 +605,7 @@ func TestWrongPasswordsAreLimited(t *testing.T) {
 			Source:   source,
 			Operator: accepting(source, &took),
 			Auth:     auth,
-			Now:      func() core.Instant { return now },
+			Now:      func() cluster.Instant { return now },
 		},
 	)
 	ask := func(from, password string) int {
@@ -626,7 +626,7 @@ func TestWrongPasswordsAreLimited(t *testing.T) {
 		t.Errorf("another address: %d", got)
 	}
 	source.Publish(apitest.Primary()) // the requested switchover has ended
-	now = now.Add(core.Span(time.Minute))
+	now = now.Add(cluster.Span(time.Minute))
 	if got := ask("10.0.0.9:3", "secret"); got != http.StatusAccepted {
 		t.Errorf("a minute later: %d", got)
 	}
@@ -637,17 +637,17 @@ func TestWrongPasswordsAreLimited(t *testing.T) {
 func TestCancelScheduled(t *testing.T) {
 	source, took := &apitest.Source{}, status.Request{}
 	source.Publish(primaryWith(func(s *status.Snapshot) {
-		for _, kind := range []core.OperationKind{core.Restart, core.Switchover} {
-			op := core.Operation{ID: "id of " + string(kind), Kind: kind, State: core.Scheduled}
-			s.View.Schedule.Value.Operations = append(s.View.Schedule.Value.Operations, core.ScheduledOperation{Operation: op})
+		for _, kind := range []cluster.OperationKind{cluster.Restart, cluster.Switchover} {
+			op := cluster.Operation{ID: "id of " + string(kind), Kind: kind, State: cluster.Scheduled}
+			s.View.Schedule.Value.Operations = append(s.View.Schedule.Value.Operations, cluster.ScheduledOperation{Operation: op})
 		}
 	}))
 	for target, want := range map[string]string{
 		"/switchover?member=b": "b", "/switchover?id=y": "y", "/switchover": "id of switchover", "/restart": "id of restart", "/v1/operation?id=x": "x", "/v1/operation": "",
 	} {
-		server := serverOf(source, func(_ context.Context, r status.Request) (core.Operation, error) {
+		server := serverOf(source, func(_ context.Context, r status.Request) (cluster.Operation, error) {
 			took = r
-			return core.Operation{State: core.Failed}, nil
+			return cluster.Operation{State: cluster.Failed}, nil
 		})
 		if got := send(server, "DELETE", target, ""); got.Code != 200 || took.Kind != status.Cancel || took.To != want {
 			t.Errorf("%s: got %d %s, submitted %+v", target, got.Code, got.Body, took)
@@ -658,9 +658,9 @@ func TestCancelScheduled(t *testing.T) {
 // Ensure only a failover says that it may lose commits. For a switchover, Force has another
 // meaning.
 func TestOnlyFailoverAcceptsDataLoss(t *testing.T) {
-	for kind, want := range map[core.OperationKind]bool{core.Failover: true, core.Switchover: false} {
+	for kind, want := range map[cluster.OperationKind]bool{cluster.Failover: true, cluster.Switchover: false} {
 		source := &apitest.Source{}
-		source.Publish(withOperation(core.Operation{ID: "op1", Kind: kind, Force: true, State: core.Done}))
+		source.Publish(withOperation(cluster.Operation{ID: "op1", Kind: kind, Force: true, State: cluster.Done}))
 		got := send(serverOf(source, nil), "GET", "/v1/operations", "")
 		if got.Code != 200 || strings.Contains(got.Body.String(), "accept_data_loss") != want {
 			t.Errorf("%s: %d %s", kind, got.Code, got.Body)

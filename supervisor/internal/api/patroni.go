@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -19,7 +20,7 @@ type patroniStatus struct {
 	Role             string            `json:"role"`
 	ServerVersion    uint32            `json:"server_version,omitempty"`
 	Xlog             *patroniXlog      `json:"xlog,omitempty"`
-	Timeline         core.Timeline     `json:"timeline,omitempty"`
+	Timeline         cluster.Timeline  `json:"timeline,omitempty"`
 	ReplicationState string            `json:"replication_state,omitempty"`
 	Replication      []patroniSender   `json:"replication,omitempty"`
 	QuorumStandby    bool              `json:"quorum_standby,omitempty"`
@@ -30,7 +31,7 @@ type patroniStatus struct {
 	DCSLastSeen      int64             `json:"dcs_last_seen"`
 	SystemID         string            `json:"database_system_identifier,omitempty"`
 	Tags             map[string]string `json:"tags,omitempty"`
-	Epoch            core.Epoch        `json:"epoch"`
+	Epoch            cluster.Epoch     `json:"epoch"`
 	Patroni          patroniIdentity   `json:"patroni"`
 }
 
@@ -43,11 +44,11 @@ type patroniIdentity struct {
 // patroniXlog describes the WAL positions. On a primary it contains only Location, and on a standby
 // all other fields.
 type patroniXlog struct {
-	Location          *core.LSN `json:"location,omitempty"`
-	ReceivedLocation  *core.LSN `json:"received_location,omitempty"`
-	ReplayedLocation  *core.LSN `json:"replayed_location,omitempty"`
-	ReplayedTimestamp *string   `json:"replayed_timestamp,omitempty"`
-	Paused            *bool     `json:"paused,omitempty"`
+	Location          *cluster.LSN `json:"location,omitempty"`
+	ReceivedLocation  *cluster.LSN `json:"received_location,omitempty"`
+	ReplayedLocation  *cluster.LSN `json:"replayed_location,omitempty"`
+	ReplayedTimestamp *string      `json:"replayed_timestamp,omitempty"`
+	Paused            *bool        `json:"paused,omitempty"`
 }
 
 type patroniSender struct {
@@ -74,7 +75,7 @@ func (v *view) patroniStatusDocument() patroniStatus {
 	doc := patroniStatus{
 		State:           patroniState("", ""),
 		Role:            "uninitialized",
-		QuorumStandby:   v.countsForCommits && v.role == core.RoleStandby,
+		QuorumStandby:   v.countsForCommits && v.role == cluster.RoleStandby,
 		Pause:           v.isPaused(),
 		ClusterUnlocked: v.leaderName() == "",
 		WatchdogFailed:  v.Watchdog.Failed,
@@ -105,7 +106,7 @@ func (v *view) addPostgresStatus(doc *patroniStatus) {
 	if p.StartedUnix != 0 {
 		doc.PostmasterStart = patroniTime(p.StartedUnix)
 	}
-	if p.Status != core.StatusRunning {
+	if p.Status != cluster.StatusRunning {
 		return
 	}
 	doc.ReplicationState = v.replicationState()
@@ -123,7 +124,7 @@ func (v *view) jobKind() string {
 }
 
 func xlogOf(p *core.Postgres) *patroniXlog {
-	if p.Role == core.RolePrimary {
+	if p.Role == cluster.RolePrimary {
 		return &patroniXlog{Location: &p.LSN}
 	}
 	x := &patroniXlog{ReceivedLocation: &p.Received, ReplayedLocation: &p.Replayed, Paused: &p.ReplayPaused}
@@ -139,7 +140,7 @@ func xlogOf(p *core.Postgres) *patroniXlog {
 func (v *view) replicationState() string {
 	p := v.Postgres
 	switch {
-	case p == nil || p.Status != core.StatusRunning || p.Role != core.RoleStandby:
+	case p == nil || p.Status != cluster.StatusRunning || p.Role != cluster.RoleStandby:
 		return ""
 	case p.Receiver != nil:
 		return p.Receiver.Status
@@ -151,11 +152,11 @@ func patroniTime(unix int64) string {
 	return time.Unix(unix, 0).UTC().Format("2006-01-02 15:04:05.000000-07:00")
 }
 
-func patroniRole(r core.Role) string {
+func patroniRole(r cluster.Role) string {
 	switch r {
-	case core.RolePrimary:
+	case cluster.RolePrimary:
 		return "primary"
-	case core.RoleStandby:
+	case cluster.RoleStandby:
 		return "replica"
 	}
 	return "uninitialized"
@@ -163,7 +164,7 @@ func patroniRole(r core.Role) string {
 
 // patroniState returns the state of a PostgreSQL in Patroni's words. If Patroni has no word for the
 // state, it returns pgvigil's word.
-func patroniState(status core.Status, job string) string {
+func patroniState(status cluster.Status, job string) string {
 	switch kind, _, _ := strings.Cut(job, " "); core.ActionKind(kind) {
 	case core.ActBootstrap:
 		return "initializing new cluster"
@@ -173,9 +174,9 @@ func patroniState(status core.Status, job string) string {
 		return "rewinding"
 	}
 	switch status {
-	case core.StatusUnknown:
+	case cluster.StatusUnknown:
 		return "unknown"
-	case core.StatusUnusable:
+	case cluster.StatusUnusable:
 		return "start failed"
 	}
 	return string(status)

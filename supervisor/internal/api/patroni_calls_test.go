@@ -10,8 +10,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni/patronitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -40,9 +40,9 @@ func TestCallsOfPatroni(t *testing.T) {
 // answers with success.
 func askEveryMember(method, target, body string) (code int, text string) {
 	scheduled := func(s *status.Snapshot) {
-		for _, kind := range []core.OperationKind{core.Restart, core.Switchover} {
-			s.View.Schedule.Value.Operations = append(s.View.Schedule.Value.Operations, core.ScheduledOperation{
-				Operation: core.Operation{ID: string(kind), Kind: kind, State: core.Scheduled},
+		for _, kind := range []cluster.OperationKind{cluster.Restart, cluster.Switchover} {
+			s.View.Schedule.Value.Operations = append(s.View.Schedule.Value.Operations, cluster.ScheduledOperation{
+				Operation: cluster.Operation{ID: string(kind), Kind: kind, State: cluster.Scheduled},
 			})
 		}
 	}
@@ -57,7 +57,7 @@ func askEveryMember(method, target, body string) (code int, text string) {
 		}
 		server := api.New(api.Config{
 			Source: source, Operator: accepting(source, &took), Settings: acceptingSettings(source),
-			Now: func() core.Instant { return apitest.Now },
+			Now: func() cluster.Instant { return apitest.Now },
 		})
 		got := send(server, method, target, body)
 		if code, text = got.Code, got.Body.String(); code < 300 {
@@ -69,8 +69,8 @@ func askEveryMember(method, target, body string) (code int, text string) {
 
 // acceptingSettings puts every change of the settings for the whole cluster in force.
 func acceptingSettings(source *apitest.Source) settingsKeeper {
-	return func(status.SettingsChange) (core.SettingsRevision, error) {
-		r := core.SettingsRevision{Number: 1, ID: "r1", State: core.Done}
+	return func(status.SettingsChange) (cluster.SettingsRevision, error) {
+		r := cluster.SettingsRevision{Number: 1, ID: "r1", State: cluster.Done}
 		source.Publish(withRevision(r))
 		return r, nil
 	}

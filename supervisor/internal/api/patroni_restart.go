@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -26,8 +26,8 @@ func (s *Server) servePatroniRestart(w http.ResponseWriter, r *http.Request) {
 		writeNotReady(w)
 		return
 	}
-	request := status.Request{Kind: string(core.Restart)}
-	request.Restart = core.RestartRequest{Members: []string{v.Name}, Pending: pending, InPlace: true}
+	request := status.Request{Kind: string(cluster.Restart)}
+	request.Restart = cluster.RestartRequest{Members: []string{v.Name}, Pending: pending, InPlace: true}
 	if f == nil {
 		f = addSchedule(&request, at, "")
 	}
@@ -76,8 +76,8 @@ func (s *Server) serveCancelRestart(w http.ResponseWriter, r *http.Request) {
 		writeNotReady(w)
 		return
 	}
-	id := v.scheduledOfKind(core.Restart)
-	if last := v.lastRestart(); last != nil && last.State == string(core.Pending) {
+	id := v.scheduledOfKind(cluster.Restart)
+	if last := v.lastRestart(); last != nil && last.State == string(cluster.Pending) {
 		id = last.ID
 	}
 	if id == "" {

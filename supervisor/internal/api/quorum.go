@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Quorum describes quorum durability as it is in force now. Each commit waits for any K of the
@@ -24,11 +24,11 @@ type Quorum struct {
 // Ballot is the statement of a member that it has stopped receiving WAL permanently. It says where
 // the member's WAL ends.
 type Ballot struct {
-	Member   string        `json:"member"`
-	Timeline core.Timeline `json:"timeline"`
-	LSN      string        `json:"lsn"`
-	Replayed string        `json:"replayed"`
-	Priority int           `json:"priority"`
+	Member   string           `json:"member"`
+	Timeline cluster.Timeline `json:"timeline"`
+	LSN      string           `json:"lsn"`
+	Replayed string           `json:"replayed"`
+	Priority int              `json:"priority"`
 }
 
 // isSyncStandby reports whether a member is a synchronous standby.
@@ -56,14 +56,14 @@ func (v *view) describeQuorum() *Quorum {
 }
 
 // currentBallots returns the valid ballots of the current epoch, the best first.
-func (v *view) currentBallots() []core.Ballot {
-	var out []core.Ballot
+func (v *view) currentBallots() []cluster.Ballot {
+	var out []cluster.Ballot
 	for _, b := range v.View.Ballots {
 		if b.Value.Epoch == v.View.Epoch.Value.Epoch && !b.Value.Withdrawn {
 			out = append(out, b.Value)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b core.Ballot) int {
+	slices.SortStableFunc(out, func(a, b cluster.Ballot) int {
 		return cmp.Or(
 			cmp.Compare(b.Timeline, a.Timeline),
 			cmp.Compare(b.LSN, a.LSN),
@@ -91,17 +91,17 @@ type Heard struct {
 	Member string `json:"member"`
 	// AgeSeconds is the age of the last heartbeat at the last tick. It is null if the supervisor
 	// sends no heartbeats: only a leader does.
-	AgeSeconds *float64   `json:"age_seconds"`
-	Epoch      core.Epoch `json:"epoch,omitempty"`
-	Open       bool       `json:"open,omitempty"`
-	Gone       bool       `json:"gone,omitempty"`
+	AgeSeconds *float64      `json:"age_seconds"`
+	Epoch      cluster.Epoch `json:"epoch,omitempty"`
+	Open       bool          `json:"open,omitempty"`
+	Gone       bool          `json:"gone,omitempty"`
 	// Asks is true if that supervisor cannot reach the DCS and asks for promises. PromisedSeconds
 	// is how long its last promise to this member is still valid.
 	Asks            bool    `json:"asks,omitempty"`
 	PromisedSeconds float64 `json:"promised_seconds,omitempty"`
 }
 
-func (v *view) describeHeartbeats(now core.Instant) Heartbeats {
+func (v *view) describeHeartbeats(now cluster.Instant) Heartbeats {
 	h := v.Heartbeats
 	out := Heartbeats{h.Authenticated, h.Received, h.Sent, h.Unsent, maps.Clone(h.Dropped), []Heard{}}
 	if out.Dropped == nil {
@@ -136,7 +136,7 @@ type Probe struct {
 }
 
 // describeProbe returns nil if this member probes no other member.
-func (v *view) describeProbe(now core.Instant) *Probe {
+func (v *view) describeProbe(now cluster.Instant) *Probe {
 	p := v.Probe
 	if p.Name == "" {
 		return nil

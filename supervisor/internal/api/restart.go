@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -15,7 +16,7 @@ import (
 // for the end unless the query has wait=true, because a restart of many members may take long.
 func (s *Server) serveRestart(w http.ResponseWriter, r *http.Request) {
 	var at, window string
-	request := status.Request{Kind: string(core.Restart)}
+	request := status.Request{Kind: string(cluster.Restart)}
 	want := &request.Restart
 	f := bodyFields{
 		"members": &want.Members, "pending": &want.Pending, "in_place": &want.InPlace, "anyway": &want.Force,
@@ -46,13 +47,13 @@ func (s *Server) serveV1Restart(w http.ResponseWriter, r *http.Request) {
 		writeNotReady(w)
 		return
 	}
-	want := core.RestartRequest{
+	want := cluster.RestartRequest{
 		Members: q["member"], Pending: q.Get("pending") == "true", InPlace: q.Get("in_place") == "true",
 		Force: q.Get("anyway") == "true",
 	}
 	out := RestartPlan{APIVersion: Version, Possible: true, Steps: []RestartStep{}}
-	restart, err := s.config.Operator.PreviewRestart(status.Request{Kind: string(core.Restart), Restart: want})
-	var refused *core.Refusal
+	restart, err := s.config.Operator.PreviewRestart(status.Request{Kind: string(cluster.Restart), Restart: want})
+	var refused *cluster.Refusal
 	switch {
 	case errors.As(err, &refused):
 		out.Possible, out.Blocker = false, refused.Reason
@@ -80,12 +81,12 @@ func (v *view) lastRestart() *Operation {
 	return op
 }
 
-func (v *view) describeSteps(r core.RollingRestart) []RestartStep {
+func (v *view) describeSteps(r cluster.RollingRestart) []RestartStep {
 	out := []RestartStep{}
 	for _, s := range core.RestartSteps(v.View, r) {
-		action := string(core.Restart)
+		action := string(cluster.Restart)
 		if s.Leads && !s.Done && !r.InPlace {
-			action = string(core.Switchover)
+			action = string(cluster.Switchover)
 		}
 		out = append(out, RestartStep{s.Member, action, s.Done})
 	}

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/timetext"
 )
@@ -79,14 +79,14 @@ func (s *Server) serveCancelSwitchover(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	named := q.Has("id") || q.Has("member")
 	if v != nil && !named && v.pendingOperation() == nil {
-		chooseOperation(r, v.scheduledOfKind(core.Switchover))
+		chooseOperation(r, v.scheduledOfKind(cluster.Switchover))
 	}
 	s.serveCancel(w, r)
 }
 
 // scheduledOfKind returns the ID of the first scheduled operation of a kind. It is empty if there
 // is none.
-func (v *view) scheduledOfKind(k core.OperationKind) string {
+func (v *view) scheduledOfKind(k cluster.OperationKind) string {
 	for _, op := range v.describeOperations().Waiting() {
 		if op.Kind == string(k) {
 			return op.ID

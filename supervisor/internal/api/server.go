@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -65,7 +66,7 @@ type Config struct {
 	// that cannot be read again.
 	Log *slog.Logger
 	// Now reads CLOCK_BOOTTIME. With nil, the server reads the real clock.
-	Now func() core.Instant
+	Now func() cluster.Instant
 }
 
 // readyTimeout is less than the two seconds that load balancers should wait for a health check.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -27,7 +28,7 @@ import (
 func open(t testing.TB, c api.Config) *api.Server {
 	t.Helper()
 	if c.Now == nil {
-		c.Now = func() core.Instant { return apitest.Now }
+		c.Now = func() cluster.Instant { return apitest.Now }
 	}
 	s := api.New(c)
 	if err := s.Serve(listener(t)); err != nil {
@@ -150,29 +151,29 @@ func TestSlowStart(t *testing.T) {
 		hold core.Hold
 		// then is the snapshot that arrives late. Without one, the time passes until after.
 		then       *status.Snapshot
-		after      core.Instant
+		after      cluster.Instant
 		path, want string
 	}{
 		"primary":         {hold: observed.Hold, then: observed, path: "/primary", want: "200"},
 		"primary is gone": {hold: observed.Hold, then: apitest.Standby(), path: "/primary", want: "503"},
 		"leadership ends": {hold: observed.Hold, after: observed.Hold.Deadline, path: "/primary", want: "503"},
 		"standby":         {then: apitest.Standby(), path: "/replica", want: "200"},
-		"never observed":  {after: observed.At.Add(3600 * core.Second), path: "/replica", want: "503"},
+		"never observed":  {after: observed.At.Add(3600 * cluster.Second), path: "/replica", want: "503"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var now, looks atomic.Int64
 			now.Store(int64(observed.At))
 			source := published(&early)
 			server := api.New(api.Config{
-				Source: source, Start: api.Start{Hold: c.hold, Until: observed.At.Add(3600 * core.Second)},
-				Now: func() core.Instant {
+				Source: source, Start: api.Start{Hold: c.hold, Until: observed.At.Add(3600 * cluster.Second)},
+				Now: func() cluster.Instant {
 					switch n := looks.Add(1); {
 					case n == 5 && c.then != nil:
 						source.Publish(c.then)
 					case n == 5:
 						now.Store(int64(c.after))
 					}
-					return core.Instant(now.Load())
+					return cluster.Instant(now.Load())
 				},
 			})
 			answer := httptest.NewRecorder()

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -86,7 +86,7 @@ func (v *view) describeSettings() Settings {
 	return out
 }
 
-func describeRevision(r core.SettingsRevision) SettingsRevision {
+func describeRevision(r cluster.SettingsRevision) SettingsRevision {
 	return SettingsRevision{
 		Number: r.Number, ID: r.ID, State: string(r.State), Result: r.Result, Parameters: r.Parameters,
 		By: r.By, Reason: r.Reason, At: formatWallClock(r.At),
@@ -119,7 +119,7 @@ func (s *Server) serveSettingsChange(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	code := http.StatusOK
-	if revision.State == core.Pending && !c.DryRun {
+	if revision.State == cluster.Pending && !c.DryRun {
 		code = http.StatusAccepted
 	}
 	writeJSON(w, code, SettingsChanged{Version, describeRevision(revision)})
@@ -205,7 +205,7 @@ func readParameters(given map[string]json.RawMessage, replace bool) (map[string]
 
 // changeSettings requests a change. With wait, it returns when the members have checked the new
 // revision.
-func (s *Server) changeSettings(r *http.Request, c status.SettingsChange, wait bool) (core.SettingsRevision, *failure) {
+func (s *Server) changeSettings(r *http.Request, c status.SettingsChange, wait bool) (cluster.SettingsRevision, *failure) {
 	c.By = callerName(r)
 	revision, f := s.submitSettings(r.Context(), c)
 	entry := s.config.Log.With("parameters", slices.Sorted(maps.Keys(c.Parameters)), "by", c.By,
@@ -215,18 +215,18 @@ func (s *Server) changeSettings(r *http.Request, c status.SettingsChange, wait b
 		return revision, f
 	}
 	entry.Info("change of settings for the whole cluster accepted", "revision", revision.Number)
-	if revision.State != core.Pending || c.DryRun || !wait {
+	if revision.State != cluster.Pending || c.DryRun || !wait {
 		return revision, nil
 	}
 	return s.awaitRevision(r.Context(), revision)
 }
 
-func (s *Server) submitSettings(ctx context.Context, c status.SettingsChange) (core.SettingsRevision, *failure) {
+func (s *Server) submitSettings(ctx context.Context, c status.SettingsChange) (cluster.SettingsRevision, *failure) {
 	select {
 	case s.submitSlot <- struct{}{}:
 		defer func() { <-s.submitSlot }()
 	default:
-		return core.SettingsRevision{}, &failure{code: http.StatusConflict, reason: "another request is being written to the DCS"}
+		return cluster.SettingsRevision{}, &failure{code: http.StatusConflict, reason: "another request is being written to the DCS"}
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), submitWait)
 	defer cancel()
@@ -238,7 +238,7 @@ func (s *Server) submitSettings(ctx context.Context, c status.SettingsChange) (c
 }
 
 // awaitRevision returns when the members have checked a revision.
-func (s *Server) awaitRevision(ctx context.Context, r core.SettingsRevision) (core.SettingsRevision, *failure) {
+func (s *Server) awaitRevision(ctx context.Context, r cluster.SettingsRevision) (cluster.SettingsRevision, *failure) {
 	ctx, cancel := context.WithTimeout(ctx, operationWait)
 	defer cancel()
 	tick := time.NewTicker(operationPoll)
@@ -247,8 +247,8 @@ func (s *Server) awaitRevision(ctx context.Context, r core.SettingsRevision) (co
 		if v := s.currentView(); v != nil && v.View != nil {
 			for _, now := range v.View.Settings.Value.Revisions {
 				switch {
-				case now.ID != r.ID || now.State == core.Pending:
-				case now.State == core.Failed:
+				case now.ID != r.ID || now.State == cluster.Pending:
+				case now.State == cluster.Failed:
 					return now, &failure{code: http.StatusPreconditionFailed, reason: now.Result}
 				default:
 					return now, nil

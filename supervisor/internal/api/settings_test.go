@@ -11,20 +11,20 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // settingsKeeper is a function that implements status.SettingsKeeper.
-type settingsKeeper func(status.SettingsChange) (core.SettingsRevision, error)
+type settingsKeeper func(status.SettingsChange) (cluster.SettingsRevision, error)
 
-func (k settingsKeeper) Change(_ context.Context, c status.SettingsChange) (core.SettingsRevision, error) {
+func (k settingsKeeper) Change(_ context.Context, c status.SettingsChange) (cluster.SettingsRevision, error) {
 	return k(c)
 }
 
 // withRevision returns the snapshot of mdw with a revision of the settings for the whole cluster.
-func withRevision(r core.SettingsRevision) *status.Snapshot {
-	return primaryWith(func(s *status.Snapshot) { s.View.Settings.Value = core.ClusterSettings{}.With(r) })
+func withRevision(r cluster.SettingsRevision) *status.Snapshot {
+	return primaryWith(func(s *status.Snapshot) { s.View.Settings.Value = cluster.ClusterSettings{}.With(r) })
 }
 
 // Ensure PostgreSQL parameters can be changed in the format of Patroni and in pgvigil's own, and
@@ -32,10 +32,10 @@ func withRevision(r core.SettingsRevision) *status.Snapshot {
 func TestSettingsChange(t *testing.T) {
 	text := func(s string) *string { return &s }
 	three := uint64(3)
-	const pending, done, failed = core.Pending, core.Done, core.Failed
+	const pending, done, failed = cluster.Pending, cluster.Done, cluster.Failed
 	for _, c := range []struct {
 		method, target, body string
-		ends                 core.OperationState
+		ends                 cluster.OperationState
 		code                 int
 		says                 string
 		want                 status.SettingsChange
@@ -59,15 +59,15 @@ func TestSettingsChange(t *testing.T) {
 	} {
 		source, took := &apitest.Source{}, status.SettingsChange{}
 		source.Publish(apitest.Primary())
-		keeper := settingsKeeper(func(change status.SettingsChange) (core.SettingsRevision, error) {
+		keeper := settingsKeeper(func(change status.SettingsChange) (cluster.SettingsRevision, error) {
 			took = change
-			r := core.SettingsRevision{Number: 1, ID: "r1", State: pending, Parameters: map[string]string{"x": "1"}}
+			r := cluster.SettingsRevision{Number: 1, ID: "r1", State: pending, Parameters: map[string]string{"x": "1"}}
 			ended := r
 			ended.State, ended.Result = c.ends, "mdw refuses a"
 			source.Publish(withRevision(ended))
 			return r, nil
 		})
-		server := api.New(api.Config{Source: source, Settings: keeper, Now: func() core.Instant { return apitest.Now }})
+		server := api.New(api.Config{Source: source, Settings: keeper, Now: func() cluster.Instant { return apitest.Now }})
 		got := send(server, c.method, c.target, c.body)
 		if got.Code != c.code || !strings.Contains(got.Body.String(), c.says) {
 			t.Errorf("%s %s %s: got %d %s", c.method, c.target, c.body, got.Code, got.Body)

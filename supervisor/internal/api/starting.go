@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -18,7 +19,7 @@ type Start struct {
 	// Hold is the inherited leadership. Checks for the primary wait only while it is in force.
 	Hold core.Hold
 	// Until is when all checks stop waiting.
-	Until core.Instant
+	Until cluster.Instant
 }
 
 // startPollInterval is how often a waiting health check looks at the snapshot.

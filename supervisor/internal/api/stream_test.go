@@ -17,7 +17,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -59,7 +59,7 @@ func TestStream(t *testing.T) {
 	old, recent := events.Event{Member: "mdw", Kind: events.Opened}, events.Event{Member: "standby", Kind: events.Voted}
 	records.Store(&[]events.Record{{Events: []events.Event{old}}})
 	server := api.New(api.Config{
-		Source: source, Now: func() core.Instant { return apitest.Now },
+		Source: source, Now: func() cluster.Instant { return apitest.Now },
 		Events: func() []events.Record { return *records.Load() },
 	})
 	if err := server.Serve(listener(t)); err != nil {
@@ -204,7 +204,7 @@ func BenchmarkHealthCheckWithConsoles(b *testing.B) {
 func changeOften(ctx context.Context, source *apitest.Source) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
-	for lsn := core.LSN(0x4000000); ; lsn += 1000 {
+	for lsn := cluster.LSN(0x4000000); ; lsn += 1000 {
 		select {
 		case <-ctx.Done():
 			return
@@ -214,7 +214,7 @@ func changeOften(ctx context.Context, source *apitest.Source) {
 	}
 }
 
-func quorumAt(lsn core.LSN) *status.Snapshot {
+func quorumAt(lsn cluster.LSN) *status.Snapshot {
 	s := apitest.Quorum()
 	s.Postgres.LSN = lsn
 	return s

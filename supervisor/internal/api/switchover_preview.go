@@ -5,6 +5,7 @@ package api
 import (
 	"net/http"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -18,7 +19,7 @@ func (s *Server) serveV1Switchover(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	f, err := s.config.Operator.PreviewSwitchover(
-		status.Request{Kind: string(core.Switchover), From: q.Get("leader"), To: q.Get("candidate")},
+		status.Request{Kind: string(cluster.Switchover), From: q.Get("leader"), To: q.Get("candidate")},
 	)
 	if err != nil {
 		failureFromError(err).writeResponse(w)
@@ -55,7 +56,7 @@ func describeHandover(h status.Handover) *Handover {
 
 // optionalSeconds converts a time span to seconds. It returns nil, which is null in JSON, for 0:
 // the time is not known.
-func optionalSeconds(s core.Span) *float64 {
+func optionalSeconds(s cluster.Span) *float64 {
 	if s == 0 {
 		return nil
 	}

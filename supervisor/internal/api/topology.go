@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // patroniCluster is the document of the cluster's members in Patroni's format.
@@ -27,7 +27,7 @@ type patroniMember struct {
 	APIURL         string            `json:"api_url"`
 	Host           string            `json:"host"`
 	Port           uint16            `json:"port"`
-	Timeline       core.Timeline     `json:"timeline,omitempty"`
+	Timeline       cluster.Timeline  `json:"timeline,omitempty"`
 	PendingRestart bool              `json:"pending_restart,omitempty"`
 	Tags           map[string]string `json:"tags,omitempty"`
 	ReceiveLSN     string            `json:"receive_lsn,omitempty"`
@@ -54,7 +54,7 @@ func (v *view) patroniClusterDocument() patroniCluster {
 	return doc
 }
 
-func (v *view) patroniMember(m core.Member) patroniMember {
+func (v *view) patroniMember(m cluster.Member) patroniMember {
 	out := patroniMember{
 		Name: m.Name, Role: "replica", State: v.memberState(m), APIURL: v.apiURL(m) + "/patroni",
 		Host: m.Host, Port: m.Port,
@@ -69,7 +69,7 @@ func (v *view) patroniMember(m core.Member) patroniMember {
 	case v.isSyncStandby(m.Name):
 		out.Role = "quorum_standby"
 	}
-	if m.Role != core.RoleStandby || m.Status != core.StatusRunning || v.isStale(m.Name) {
+	if m.Role != cluster.RoleStandby || m.Status != cluster.StatusRunning || v.isStale(m.Name) {
 		out.Lag = "unknown"
 		return out
 	}
@@ -80,18 +80,18 @@ func (v *view) patroniMember(m core.Member) patroniMember {
 }
 
 // apiURL returns the base URL of a member's REST interface, such as "http://10.0.0.1:8008".
-func (v *view) apiURL(m core.Member) string { return v.scheme + "://" + m.API }
+func (v *view) apiURL(m cluster.Member) string { return v.scheme + "://" + m.API }
 
 // memberState returns the state that the member itself reported. It returns "unknown" if the
 // member's supervisor seems to be dead.
-func (v *view) memberState(m core.Member) string {
+func (v *view) memberState(m cluster.Member) string {
 	state := patroniState(m.Status, m.Job)
 	switch {
 	case v.isStale(m.Name):
 		return "unknown"
-	case state == string(core.StatusRunning) && m.Role == core.RoleStandby && m.Streaming:
+	case state == string(cluster.StatusRunning) && m.Role == cluster.RoleStandby && m.Streaming:
 		return "streaming"
-	case state == string(core.StatusRunning) && m.Stalled:
+	case state == string(cluster.StatusRunning) && m.Stalled:
 		return "stalled"
 	}
 	return state
@@ -108,7 +108,7 @@ func (v *view) patroniHistory() [][5]any {
 	if v.View == nil {
 		return rows
 	}
-	before := core.Timeline(0)
+	before := cluster.Timeline(0)
 	for _, h := range v.View.History {
 		if before != 0 {
 			rows = append(
@@ -163,4 +163,4 @@ func (s *Server) describeConfiguration(v *view) patroniConfig {
 	return c
 }
 
-func toSeconds(d core.Span) float64 { return float64(d/core.Millisecond) / 1000 }
+func toSeconds(d cluster.Span) float64 { return float64(d/cluster.Millisecond) / 1000 }

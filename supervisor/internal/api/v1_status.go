@@ -5,12 +5,13 @@ package api
 import (
 	"strconv"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
-func (v *view) describeStatus(now core.Instant) Status {
+func (v *view) describeStatus(now cluster.Instant) Status {
 	verdict := health.Judge(v.Snapshot, now).Verdict
 	return Status{
 		APIVersion: Version,
@@ -51,7 +52,7 @@ func (v *view) describeCluster() Cluster {
 	return c
 }
 
-func (v *view) describeSelf(now core.Instant) Self {
+func (v *view) describeSelf(now cluster.Instant) Self {
 	s := Self{
 		Name: v.Name, Version: v.Version, Tick: v.Tick,
 		AgeSeconds: toSeconds(now.Sub(v.At)), TTLSeconds: toSeconds(v.TTL),
@@ -76,9 +77,9 @@ func (v *view) describeSelf(now core.Instant) Self {
 }
 
 // preciseSeconds converts a time span to seconds and keeps the microseconds.
-func preciseSeconds(d core.Span) float64 { return float64(d/1000) / 1e6 }
+func preciseSeconds(d cluster.Span) float64 { return float64(d/1000) / 1e6 }
 
-func describeHold(h core.Hold, now core.Instant) Hold {
+func describeHold(h core.Hold, now cluster.Instant) Hold {
 	out := Hold{Valid: h.Valid(now), Epoch: h.Epoch, Indefinite: h.Indefinite}
 	if h.Epoch != 0 && !h.Indefinite {
 		out.SecondsLeft = toSeconds(h.Deadline.Sub(now))
@@ -86,7 +87,7 @@ func describeHold(h core.Hold, now core.Instant) Hold {
 	return out
 }
 
-func describeDeadman(d core.Deadman, now core.Instant) Deadman {
+func describeDeadman(d core.Deadman, now cluster.Instant) Deadman {
 	out := Deadman{Present: d.Present, Armed: d.ArmedUntil != 0}
 	if out.Armed {
 		out.SecondsLeft = toSeconds(d.ArmedUntil.Sub(now))
@@ -94,7 +95,7 @@ func describeDeadman(d core.Deadman, now core.Instant) Deadman {
 	return out
 }
 
-func describeWatchdog(w status.Watchdog, now core.Instant) Watchdog {
+func describeWatchdog(w status.Watchdog, now cluster.Instant) Watchdog {
 	out := Watchdog{
 		Mode:           w.Mode,
 		Armed:          w.Armed,
@@ -108,7 +109,7 @@ func describeWatchdog(w status.Watchdog, now core.Instant) Watchdog {
 	return out
 }
 
-func (v *view) describeLocalPostgres(now core.Instant) *Postgres {
+func (v *view) describeLocalPostgres(now cluster.Instant) *Postgres {
 	p := v.Postgres
 	if p == nil {
 		return nil
@@ -140,32 +141,32 @@ func (v *view) describeMembers() []Member {
 	return members
 }
 
-func (v *view) describeMember(m core.Member) Member {
+func (v *view) describeMember(m cluster.Member) Member {
 	out := Member{
 		Name: m.Name, API: v.apiURL(m), Host: m.Host, Port: m.Port, Version: m.Version,
 		Role: v.memberRole(m), State: v.memberState(m), Stale: v.isStale(m.Name), Message: m.Message,
 		Epoch: m.WalEpoch, Timeline: m.Timeline, LSN: m.LSN.String(), Replayed: m.Replayed.String(),
 		ServerVersion: m.ServerVersion, Upstream: m.Upstream, PendingRestart: m.PendingRestart, Job: m.Job,
 		Sync: v.isSyncStandby(m.Name), Detached: m.Detached, Lacking: m.MayLackWAL,
-		Closed:     m.Closed && m.Status == core.StatusRunning,
+		Closed:     m.Closed && m.Status == cluster.StatusRunning,
 		NoFailover: m.NoFailover, Priority: m.Priority, Tags: m.Tags, Warnings: health.HostWarnings(v.Snapshot, m, m.Warnings),
 		DifferingSettings: m.Settings.Differing, OwnParameters: m.Settings.Own,
 		Foreign: v.IsForeign(m),
 	}
-	if out.Role == "replica" && m.Status == core.StatusRunning && !out.Stale && v.LeaderEnd() != 0 {
+	if out.Role == "replica" && m.Status == cluster.StatusRunning && !out.Stale && v.LeaderEnd() != 0 {
 		receive, replay := v.BytesBehind(m.LSN), v.BytesBehind(m.Replayed)
 		out.ReceiveLag, out.ReplayLag = &receive, &replay
 	}
 	return out
 }
 
-func (v *view) memberRole(m core.Member) string {
+func (v *view) memberRole(m cluster.Member) string {
 	switch {
 	case m.Name == v.leaderName():
 		return "leader"
-	case m.Role == core.RolePrimary:
+	case m.Role == cluster.RolePrimary:
 		return "primary"
-	case m.Role == core.RoleStandby:
+	case m.Role == cluster.RoleStandby:
 		return "replica"
 	}
 	return ""
@@ -194,10 +195,10 @@ func (v *view) lastOperation() *Operation {
 	return op
 }
 
-func describeOperation(o core.Operation) *Operation {
+func describeOperation(o cluster.Operation) *Operation {
 	return &Operation{
 		ID: o.ID, Kind: string(o.Kind), From: o.From, To: o.To, By: o.By,
-		AcceptDataLoss: o.Force && o.Kind == core.Failover,
+		AcceptDataLoss: o.Force && o.Kind == cluster.Failover,
 		At:             formatWallClock(o.At),
 		State:          string(o.State), Result: o.Result,
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
 )
 
@@ -43,8 +43,8 @@ type Cluster struct {
 	Paused    bool   `json:"paused"`
 	// Dismantling is "pending" while the members leave the cluster, and "done" when the last one has
 	// left. It is empty if nobody dismantles the cluster.
-	Dismantling string     `json:"dismantling,omitempty"`
-	Epoch       core.Epoch `json:"epoch"`
+	Dismantling string        `json:"dismantling,omitempty"`
+	Epoch       cluster.Epoch `json:"epoch"`
 	// Leader is the member whose leadership is in force. It is empty if there is none. Released is
 	// true if the last leader has released its leadership.
 	Leader    string `json:"leader,omitempty"`
@@ -76,7 +76,7 @@ type Self struct {
 	Probe         *Probe     `json:"probe"`
 	// VotedEpoch is the epoch in which this member has voted. The member receives no WAL until that
 	// epoch is over.
-	VotedEpoch core.Epoch `json:"voted_epoch,omitempty"`
+	VotedEpoch cluster.Epoch `json:"voted_epoch,omitempty"`
 	// Disks are the disks with the data directory and with the WAL of PostgreSQL, as they were some
 	// seconds ago.
 	Disks []Disk `json:"disks,omitempty"`
@@ -97,9 +97,9 @@ type Latency struct {
 
 // Hold is the leadership of the member that responds.
 type Hold struct {
-	Valid      bool       `json:"valid"`
-	Epoch      core.Epoch `json:"epoch"`
-	Indefinite bool       `json:"indefinite"`
+	Valid      bool          `json:"valid"`
+	Epoch      cluster.Epoch `json:"epoch"`
+	Indefinite bool          `json:"indefinite"`
 	// SecondsLeft is the time until the lease expires, if nobody renews it. It is negative if the
 	// lease has expired.
 	SecondsLeft float64 `json:"seconds_left"`
@@ -107,23 +107,23 @@ type Hold struct {
 
 // Postgres describes the local PostgreSQL.
 type Postgres struct {
-	Status           string        `json:"status"`
-	Role             string        `json:"role"`
-	Message          string        `json:"message,omitempty"`
-	AgeSeconds       float64       `json:"age_seconds"`
-	Timeline         core.Timeline `json:"timeline"`
-	LSN              string        `json:"lsn"`
-	Received         string        `json:"received"`
-	Replayed         string        `json:"replayed"`
-	ReplicationState string        `json:"replication_state,omitempty"`
-	Upstream         string        `json:"upstream,omitempty"`
-	PostmasterPID    int           `json:"postmaster_pid,omitempty"`
-	StartedAt        string        `json:"started_at,omitempty"`
-	ServerVersion    uint32        `json:"server_version,omitempty"`
-	DataDir          string        `json:"data_dir,omitempty"`
-	SyncNames        string        `json:"synchronous_standby_names,omitempty"`
-	PendingRestart   []string      `json:"pending_restart,omitempty"`
-	Senders          []Sender      `json:"senders,omitempty"`
+	Status           string           `json:"status"`
+	Role             string           `json:"role"`
+	Message          string           `json:"message,omitempty"`
+	AgeSeconds       float64          `json:"age_seconds"`
+	Timeline         cluster.Timeline `json:"timeline"`
+	LSN              string           `json:"lsn"`
+	Received         string           `json:"received"`
+	Replayed         string           `json:"replayed"`
+	ReplicationState string           `json:"replication_state,omitempty"`
+	Upstream         string           `json:"upstream,omitempty"`
+	PostmasterPID    int              `json:"postmaster_pid,omitempty"`
+	StartedAt        string           `json:"started_at,omitempty"`
+	ServerVersion    uint32           `json:"server_version,omitempty"`
+	DataDir          string           `json:"data_dir,omitempty"`
+	SyncNames        string           `json:"synchronous_standby_names,omitempty"`
+	PendingRestart   []string         `json:"pending_restart,omitempty"`
+	Senders          []Sender         `json:"senders,omitempty"`
 	// Slots are the replication slots of pgvigil.
 	Slots []string `json:"slots,omitempty"`
 	// Advice is something that an administrator can do about PostgreSQL, and that can wait.
@@ -162,12 +162,12 @@ type Watchdog struct {
 // Job is a long action on PostgreSQL that is under way. Done and Total are in bytes. 0 means not
 // known.
 type Job struct {
-	Kind       string     `json:"kind"`
-	Epoch      core.Epoch `json:"epoch"`
-	AgeSeconds float64    `json:"age_seconds"`
-	Phase      string     `json:"phase,omitempty"`
-	Done       uint64     `json:"done,omitempty"`
-	Total      uint64     `json:"total,omitempty"`
+	Kind       string        `json:"kind"`
+	Epoch      cluster.Epoch `json:"epoch"`
+	AgeSeconds float64       `json:"age_seconds"`
+	Phase      string        `json:"phase,omitempty"`
+	Done       uint64        `json:"done,omitempty"`
+	Total      uint64        `json:"total,omitempty"`
 }
 
 // Member describes a member as its own record in the DCS does.
@@ -185,13 +185,13 @@ type Member struct {
 	// State is "running", "streaming", "starting", "stopped", "crashed", "creating replica" and so
 	// on. It is "unknown" if Stale is true: the member's supervisor seems to be dead. It is "stalled"
 	// if the disk of a primary hangs.
-	State    string        `json:"state"`
-	Stale    bool          `json:"stale"`
-	Message  string        `json:"message,omitempty"`
-	Epoch    core.Epoch    `json:"epoch"`
-	Timeline core.Timeline `json:"timeline"`
-	LSN      string        `json:"lsn"`
-	Replayed string        `json:"replayed"`
+	State    string           `json:"state"`
+	Stale    bool             `json:"stale"`
+	Message  string           `json:"message,omitempty"`
+	Epoch    cluster.Epoch    `json:"epoch"`
+	Timeline cluster.Timeline `json:"timeline"`
+	LSN      string           `json:"lsn"`
+	Replayed string           `json:"replayed"`
 	// ReceiveLag and ReplayLag are the bytes that the member is behind the leader. They are null
 	// for the leader, and if they are not known.
 	ReceiveLag     *uint64  `json:"receive_lag"`
@@ -260,7 +260,7 @@ func (o *Operation) String() string {
 		}
 		return o.Kind + " of " + strings.Join(names, ", ")
 	}
-	return core.Operation{Kind: core.OperationKind(o.Kind), From: o.From, To: o.To}.String()
+	return cluster.Operation{Kind: cluster.OperationKind(o.Kind), From: o.From, To: o.To}.String()
 }
 
 // Operations returns the operations of the status.
@@ -276,23 +276,23 @@ func (o OperationStatus) Pending() []Operation {
 			all = append([]Operation{*op}, all...)
 		}
 	}
-	return slices.DeleteFunc(all, func(op Operation) bool { return op.State != string(core.Pending) })
+	return slices.DeleteFunc(all, func(op Operation) bool { return op.State != string(cluster.Pending) })
 }
 
 // Waiting returns the scheduled operations that have not begun.
 func (o OperationStatus) Waiting() []Operation {
-	return slices.DeleteFunc(slices.Clone(o.Schedule), func(op Operation) bool { return op.State != string(core.Scheduled) })
+	return slices.DeleteFunc(slices.Clone(o.Schedule), func(op Operation) bool { return op.State != string(cluster.Scheduled) })
 }
 
 // LatestLike returns the last operation that is in the place of op: for a reinit, the last reinit
 // of the same member, for a restart, the last restart, and otherwise the last handover. It returns
 // nil if there is none.
 func (o OperationStatus) LatestLike(op *Operation) *Operation {
-	if op.Kind == string(core.Restart) {
+	if op.Kind == string(cluster.Restart) {
 		return o.Restart
 	}
 	for i := range o.Reinits {
-		if op.Kind == string(core.Reinit) && o.Reinits[i].To == op.To {
+		if op.Kind == string(cluster.Reinit) && o.Reinits[i].To == op.To {
 			return &o.Reinits[i]
 		}
 	}
@@ -358,13 +358,13 @@ type Unfit struct {
 // Decision says which rule decides what a member does, and why.
 type Decision struct {
 	// At is the time when the decision changed. It is empty if the time is not known.
-	At         string      `json:"at,omitempty"`
-	Epoch      core.Epoch  `json:"epoch"`
-	Rule       string      `json:"rule"`
-	Section    string      `json:"section"`
-	Sentence   string      `json:"sentence"`
-	Conditions []Condition `json:"conditions"`
-	Plan       []string    `json:"plan"`
+	At         string        `json:"at,omitempty"`
+	Epoch      cluster.Epoch `json:"epoch"`
+	Rule       string        `json:"rule"`
+	Section    string        `json:"section"`
+	Sentence   string        `json:"sentence"`
+	Conditions []Condition   `json:"conditions"`
+	Plan       []string      `json:"plan"`
 }
 
 // Condition is one named condition of a rule.
@@ -459,13 +459,13 @@ type HistoryList struct {
 
 // Leadership is one leadership whose leader opened its PostgreSQL for writes.
 type Leadership struct {
-	Epoch     core.Epoch    `json:"epoch"`
-	Leader    string        `json:"leader"`
-	Timeline  core.Timeline `json:"timeline"`
-	SwitchLSN string        `json:"switch_lsn"`
-	Lineage   string        `json:"lineage"`
-	Rule      string        `json:"rule"`
-	Reason    string        `json:"reason"`
+	Epoch     cluster.Epoch    `json:"epoch"`
+	Leader    string           `json:"leader"`
+	Timeline  cluster.Timeline `json:"timeline"`
+	SwitchLSN string           `json:"switch_lsn"`
+	Lineage   string           `json:"lineage"`
+	Rule      string           `json:"rule"`
+	Reason    string           `json:"reason"`
 	// Cause says what happened to the leader before: "crash of PostgreSQL", "leader lost",
 	// "switchover", "failover by hand", "shutdown", "leader gave up" or "first leader". It is empty
 	// if the cause is unknown.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -20,9 +20,9 @@ type view struct {
 	// uses TLS.
 	scheme  string
 	running bool
-	role    core.Role
+	role    cluster.Role
 	// self is this member's own record in the DCS. It is zero if the DCS has none.
-	self core.Member
+	self cluster.Member
 	// noloadbalance is true if this member must not get read traffic: /replica responds with 503.
 	noloadbalance bool
 	// countsForCommits is true if this member is a synchronous standby.
@@ -58,7 +58,7 @@ func newView(snap *status.Snapshot, scheme string) *view {
 	v.statusJSON = sync.OnceValue(func() []byte { return encodeDocument(v.patroniStatusDocument()) })
 	v.clusterJSON = sync.OnceValue(func() []byte { return encodeDocument(v.patroniClusterDocument()) })
 	if p := snap.Postgres; p != nil {
-		v.running, v.role = p.Status == core.StatusRunning, p.Role
+		v.running, v.role = p.Status == cluster.StatusRunning, p.Role
 	}
 	if snap.View == nil {
 		return v
@@ -96,6 +96,6 @@ func (v *view) isStale(name string) bool { return slices.Contains(v.Stale, name)
 
 // hasFreshReports reports whether the loop and the PostgreSQL plugin have both reported within
 // twice the TTL. Older reports do not count any more.
-func (v *view) hasFreshReports(now core.Instant) bool {
+func (v *view) hasFreshReports(now cluster.Instant) bool {
 	return now.Sub(v.At) < 2*v.TTL && v.Postgres != nil && now.Sub(v.Postgres.At) < 2*v.TTL
 }

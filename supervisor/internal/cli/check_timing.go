@@ -13,14 +13,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // These times were measured with PostgreSQL: see docs/adr/0002-deadman.md.
 const (
-	killMeasured    = 220 * core.Millisecond // the time to end all processes of PostgreSQL, with five to seven runnable processes per CPU
-	promoteMeasured = 150 * core.Millisecond // the time until a promoted standby accepts writes
+	killMeasured    = 220 * cluster.Millisecond // the time to end all processes of PostgreSQL, with five to seven runnable processes per CPU
+	promoteMeasured = 150 * cluster.Millisecond // the time until a promoted standby accepts writes
 )
 
 // dcsPatience limits how long to wait for a supervisor that is asked for its measurements.
@@ -97,7 +98,7 @@ func policyOf(cfg *config.Config) core.Policy {
 	p := cfg.Policy()
 	_, err := os.Stat(cfg.Watchdog.Device)
 	if cfg.Watchdog.Mode == config.WatchdogRequired || cfg.Watchdog.Mode == config.WatchdogAutomatic && err == nil {
-		p.Watchdog = core.Span(cfg.Watchdog.Timeout)
+		p.Watchdog = cluster.Span(cfg.Watchdog.Timeout)
 	}
 	return p
 }
@@ -143,10 +144,10 @@ func timingOf(p core.Policy, dcs *api.Latency) timing {
 // namedSpan is a time with a description.
 type namedSpan struct {
 	what string
-	d    core.Span
+	d    cluster.Span
 }
 
-func span(what string, d core.Span) namedSpan { return namedSpan{what, d} }
+func span(what string, d cluster.Span) namedSpan { return namedSpan{what, d} }
 
 func (t *timing) addCheck(name string, less namedSpan, relation string, more namedSpan, why string) {
 	holds := less.d < more.d || relation == "≤" && less.d == more.d
@@ -158,7 +159,7 @@ func (t *timing) addCheck(name string, less namedSpan, relation string, more nam
 
 // addLeadershipChecks adds the checks for the lease of the leader.
 func (t *timing) addLeadershipChecks(p core.Policy, answer namedSpan) {
-	drift := p.TTL / 1_000_000 * core.Span(p.DriftPPM)
+	drift := p.TTL / 1_000_000 * cluster.Span(p.DriftPPM)
 	deadline := span("ttl − drift", p.TTL-drift)
 	t.addCheck("deadline before takeover", deadline, "≤", span("ttl + drift", p.TTL+drift),
 		"the leader's PostgreSQL is stopped before another member may take over")
@@ -202,7 +203,7 @@ func (t *timing) addLeadershipChecks(p core.Policy, answer namedSpan) {
 
 // addWatchdogChecks adds the checks for the host's watchdog.
 func (t *timing) addWatchdogChecks(p core.Policy) {
-	drift := p.TTL / 1_000_000 * core.Span(p.DriftPPM)
+	drift := p.TTL / 1_000_000 * cluster.Span(p.DriftPPM)
 	t.addCheck("watchdog before takeover", span("watchdog timeout", p.Watchdog), "<", span("ttl − drift", p.TTL-drift),
 		"the watchdog resets a host that hangs before another member may take over")
 	t.addCheck(
@@ -224,7 +225,7 @@ func (t *timing) addWatchdogChecks(p core.Policy) {
 // addQuorumChecks adds the checks for elections that do not wait until the leader's lease has
 // expired.
 func (t *timing) addQuorumChecks(p core.Policy) {
-	drift := p.TTL / 1_000_000 * core.Span(p.DriftPPM)
+	drift := p.TTL / 1_000_000 * cluster.Span(p.DriftPPM)
 	t.addCheck("suspicion before expiry", span("suspect_after", p.SuspectAfter), "≤", span("ttl", p.TTL),
 		"the other members replace a lost leader before its lease ends")
 	t.addCheck(
@@ -251,17 +252,17 @@ func (t *timing) addQuorumChecks(p core.Policy) {
 }
 
 // suspicionAfter returns the time from the last heartbeat of a lost host until it is suspected.
-func suspicionAfter(p core.Policy) core.Span {
+func suspicionAfter(p core.Policy) cluster.Span {
 	return max(p.SuspectAfter, p.ProbeAfter()+p.ProbeGrace())
 }
 
 // estimateFailover estimates how long the cluster has no primary when the primary's host is lost.
 func (t *timing) estimateFailover(p core.Policy) {
-	commit := 10 * core.Millisecond
+	commit := 10 * cluster.Millisecond
 	if t.DCS != nil {
 		commit = fromSeconds(t.DCS.MedianSeconds)
 	}
-	drift := p.TTL / 1_000_000 * core.Span(p.DriftPPM)
+	drift := p.TTL / 1_000_000 * cluster.Span(p.DriftPPM)
 	parts := []namedSpan{
 		{"the lease of the old leader ends: ttl + drift", p.TTL + drift},
 		{"the candidates compare their WAL positions", p.RaceGrace()},
@@ -275,7 +276,7 @@ func (t *timing) estimateFailover(p core.Policy) {
 		}
 	}
 	parts = append(parts, namedSpan{"PostgreSQL is promoted (measured time)", promoteMeasured})
-	var sum core.Span
+	var sum cluster.Span
 	for _, part := range parts {
 		sum += part.d
 		t.FailoverParts = append(t.FailoverParts, timingPart{part.what, toSeconds(part.d)})
@@ -283,9 +284,9 @@ func (t *timing) estimateFailover(p core.Policy) {
 	t.FailoverSeconds = toSeconds(sum)
 }
 
-func toSeconds(d core.Span) float64 { return float64(d/1000) / 1e6 }
+func toSeconds(d cluster.Span) float64 { return float64(d/1000) / 1e6 }
 
-func fromSeconds(s float64) core.Span { return core.Span(s * 1e9) }
+func fromSeconds(s float64) cluster.Span { return cluster.Span(s * 1e9) }
 
 // write prints the document as text for people.
 func (t timing) write(w io.Writer) error {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
@@ -54,19 +54,19 @@ func TestCheckTiming(t *testing.T) {
 // Ensure check-timing uses the DCS latency that the supervisor measured. Ensure a failed relation
 // sets the exit code.
 func TestCheckTimingMeasured(t *testing.T) {
-	measured := func(took core.Span) string {
+	measured := func(took cluster.Span) string {
 		snap := apitest.Primary()
 		for range 100 {
 			snap.DCSLatency.Add(took)
 		}
 		return strings.TrimPrefix(serve(t, published(snap), nil), "http://")
 	}
-	fast := shell{}.run(t, "config", "check-timing", timingFile(t, measured(core.Millisecond), "3s", ""))
+	fast := shell{}.run(t, "config", "check-timing", timingFile(t, measured(cluster.Millisecond), "3s", ""))
 	if fast.code != cli.ExitOK || !strings.Contains(fast.out, "The DCS answered 100 calls: median 1") ||
 		strings.Contains(fast.out, "FAILS") {
 		t.Errorf("got %d %s", fast.code, fast.out)
 	}
-	slow := shell{}.run(t, "config", "check-timing", "-o", "json", timingFile(t, measured(core.Second), "3s", ""))
+	slow := shell{}.run(t, "config", "check-timing", "-o", "json", timingFile(t, measured(cluster.Second), "3s", ""))
 	var doc struct {
 		Holds  bool
 		Checks []struct {

@@ -18,6 +18,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
@@ -56,7 +57,7 @@ func serve(t *testing.T, source api.Source, operator apitest.Operator) string {
 
 func serveConfig(t *testing.T, c api.Config) string {
 	t.Helper()
-	c.Now = func() core.Instant { return apitest.Now }
+	c.Now = func() cluster.Instant { return apitest.Now }
 	handler := api.New(c)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		handler.ServeHTTP(
@@ -87,16 +88,16 @@ func troubled() *status.Snapshot {
 		s.Stale = []string{"standby1"}
 		s.View.Config.Value.Paused = true
 		s.View.Members[0].Value.Message = "no space left on \x1b[31mdevice"
-		s.View.Members[1].Value.Status, s.View.Members[1].Value.Job = core.StatusAbsent, "clone 12%"
+		s.View.Members[1].Value.Status, s.View.Members[1].Value.Job = cluster.StatusAbsent, "clone 12%"
 		s.View.Members[1].Value.Warnings = []string{"The certificate of the REST interface ends soon"}
-		s.View.Members[1].Value.Settings = core.MemberSettings{
+		s.View.Members[1].Value.Settings = cluster.MemberSettings{
 			Own: []string{"work_mem"}, Differing: []string{"cluster.min_sync", "postgres.hba"},
 		}
 		s.Plugins[0].Healthy, s.Plugins[0].Message = false, "0 of 3 endpoints answer"
 		s.Warnings = []string{"The certificate of this host was not renewed"}
-		s.View.Operation = core.Versioned[core.Operation]{
+		s.View.Operation = cluster.Versioned[cluster.Operation]{
 			Rev:   3,
-			Value: core.Operation{ID: "op1", Kind: core.Switchover, From: "mdw", To: "standby", State: core.Pending},
+			Value: cluster.Operation{ID: "op1", Kind: cluster.Switchover, From: "mdw", To: "standby", State: cluster.Pending},
 		}
 	})
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 const examples = "../../../contrib/examples/"
@@ -112,7 +112,7 @@ func TestConfigShowHidesSecrets(t *testing.T) {
 func TestConfiguredEndpoint(t *testing.T) {
 	s := tell(apitest.Primary())
 	server := api.New(api.Config{
-		Source: s, Operator: apitest.Operator(s.submit), Now: func() core.Instant { return apitest.Now },
+		Source: s, Operator: apitest.Operator(s.submit), Now: func() cluster.Instant { return apitest.Now },
 		Auth: api.Auth{
 			Users: []api.User{
 				{Name: "admin", Role: api.Admin, Password: func() (string, error) { return "hunter2", nil }},

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
@@ -142,7 +142,7 @@ func (a *App) awaitDismantled(ctx context.Context, client *client, last *api.Sta
 			return codedErrorf(ExitError, "the last supervisor does not answer any more. On its host, systemctl status "+
 				"pgvigil says whether the cluster was dismantled: %w", err)
 		case err != nil: // the supervisor that was asked may have left; others answer the next time
-		case s.Cluster.Dismantling == string(core.Done):
+		case s.Cluster.Dismantling == string(cluster.Done):
 			return nil
 		case s.Cluster.Dismantling == "" && begun:
 			return codedErrorf(ExitError, "somebody has cancelled this: the cluster goes on with the members that are left")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -17,11 +17,11 @@ import (
 // not wait for a supervisor that answers.
 func TestForget(t *testing.T) {
 	asked := 0
-	operator := func(context.Context, status.Request) (core.Operation, error) {
+	operator := func(context.Context, status.Request) (cluster.Operation, error) {
 		if asked++; asked == 1 {
-			return core.Operation{}, &core.Refusal{Reason: "the supervisor of standby is running"}
+			return cluster.Operation{}, &cluster.Refusal{Reason: "the supervisor of standby is running"}
 		}
-		return core.Operation{}, nil
+		return cluster.Operation{}, nil
 	}
 	source := published(nil)
 	endpoint := serve(t, source, operator)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
@@ -79,7 +80,7 @@ func hindersReturn(s *api.Status, member string) string {
 // pgvigil, and the cluster must have the same leader and the same pause as before.
 func passLeaderKey(ctx context.Context, p *pluginhost.Probe, cfg *config.Config, prefix, name string) error {
 	own := cfg.Cluster.Namespace + "/" + cfg.Cluster.Name + "/"
-	records, err := p.Read(ctx, own, core.KeyEpoch, core.KeyConfig)
+	records, err := p.Read(ctx, own, cluster.KeyEpoch, cluster.KeyConfig)
 	if err != nil {
 		return err
 	}
@@ -87,16 +88,16 @@ func passLeaderKey(ctx context.Context, p *pluginhost.Probe, cfg *config.Config,
 	if err != nil {
 		return err
 	}
-	var compares []core.Compare
+	var compares []cluster.Compare
 	for _, kv := range append(records.Keys, keys.Keys...) {
 		switch kv.Key {
 		case prefix + loop.PatroniLeader:
 			if string(kv.Value) != loop.PatroniLockHolder {
 				return fmt.Errorf("%s names %q, so Patroni leads already", kv.Key, kv.Value)
 			}
-			compares = append(compares, core.Compare{Key: kv.Key, Rev: kv.Rev})
-		case own + core.KeyEpoch, own + core.KeyConfig:
-			compares = append(compares, core.Compare{Key: kv.Key, Rev: kv.Rev})
+			compares = append(compares, cluster.Compare{Key: kv.Key, Rev: kv.Rev})
+		case own + cluster.KeyEpoch, own + cluster.KeyConfig:
+			compares = append(compares, cluster.Compare{Key: kv.Key, Rev: kv.Rev})
 		}
 	}
 	const needed = 3

@@ -15,7 +15,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
@@ -34,14 +34,14 @@ func tell(snapshots ...*status.Snapshot) *story {
 	return &story{Source: published(snapshots[0]), snapshots: snapshots}
 }
 
-func (s *story) submit(_ context.Context, r status.Request) (core.Operation, error) {
+func (s *story) submit(_ context.Context, r status.Request) (cluster.Operation, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.took = append(s.took, r)
 	for i, snap := range s.snapshots {
 		time.AfterFunc(time.Duration(i)*250*time.Millisecond, func() { s.Publish(snap) })
 	}
-	return core.Operation{ID: "op1", Kind: core.OperationKind(r.Kind), From: r.From, To: r.To, State: core.Pending}, nil
+	return cluster.Operation{ID: "op1", Kind: cluster.OperationKind(r.Kind), From: r.From, To: r.To, State: cluster.Pending}, nil
 }
 
 func (s *story) requests() []status.Request {
@@ -50,24 +50,24 @@ func (s *story) requests() []status.Request {
 	return s.took
 }
 
-func operation(state core.OperationState, result string) core.Versioned[core.Operation] {
-	return core.Versioned[core.Operation]{Rev: 9, Value: core.Operation{
-		ID: "op1", Kind: core.Switchover, From: "mdw", To: "standby", State: state, Result: result,
+func operation(state cluster.OperationState, result string) cluster.Versioned[cluster.Operation] {
+	return cluster.Versioned[cluster.Operation]{Rev: 9, Value: cluster.Operation{
+		ID: "op1", Kind: cluster.Switchover, From: "mdw", To: "standby", State: state, Result: result,
 	}}
 }
 
 // switchover returns the snapshots of a switchover from mdw to standby.
-func switchover(end core.OperationState, result string) []*status.Snapshot {
+func switchover(end cluster.OperationState, result string) []*status.Snapshot {
 	stopped := func(s *status.Snapshot) {
-		s.View.Operation = operation(core.Pending, "")
-		s.View.Members[0].Value.Status = core.StatusStopped
+		s.View.Operation = operation(cluster.Pending, "")
+		s.View.Members[0].Value.Status = cluster.StatusStopped
 		s.View.Leader.Value.Released, s.View.Leader.Value.Successor = true, "standby"
 	}
 	taken := func(s *status.Snapshot) {
 		stopped(s)
 		s.View.Operation = operation(end, result)
 		s.View.Epoch.Value.Epoch = 8
-		s.View.Leader.Value = core.Leader{Holder: "standby", Epoch: 8}
+		s.View.Leader.Value = cluster.Leader{Holder: "standby", Epoch: 8}
 		s.Handover = status.Handover{ID: "op1", From: "mdw", StageTimes: spans(180, 0, 97, 21)}
 	}
 	opened := func(s *status.Snapshot) {
@@ -78,9 +78,9 @@ func switchover(end core.OperationState, result string) []*status.Snapshot {
 }
 
 // spans converts milliseconds to time spans.
-func spans(ms ...core.Span) []core.Span {
+func spans(ms ...cluster.Span) []cluster.Span {
 	for i := range ms {
-		ms[i] *= core.Millisecond
+		ms[i] *= cluster.Millisecond
 	}
 	return ms
 }
@@ -88,7 +88,7 @@ func spans(ms ...core.Span) []core.Span {
 var elapsed = regexp.MustCompile(`\d+\.\d\d ?s`)
 
 func TestSwitchover(t *testing.T) {
-	s := tell(switchover(core.Done, "standby leads")...)
+	s := tell(switchover(cluster.Done, "standby leads")...)
 	got := shell{}.run(t, "switchover", "--yes", "--candidate", "standby", "--endpoint", serve(t, s, s.submit))
 	if got.code != cli.ExitOK {
 		t.Fatalf("exit %d: %s", got.code, got.err)
@@ -129,7 +129,7 @@ func TestDryRun(t *testing.T) {
 }
 
 func TestSwitchoverFails(t *testing.T) {
-	s := tell(switchover(core.Failed, "standby died")...)
+	s := tell(switchover(cluster.Failed, "standby died")...)
 	got := shell{}.run(t, "switchover", "--yes", "--endpoint", serve(t, s, s.submit))
 	if got.code != cli.ExitError || !strings.Contains(got.err, "switchover failed: standby died") || got.out != "" {
 		t.Errorf("got %d %q %q", got.code, got.out, got.err)
@@ -137,7 +137,7 @@ func TestSwitchoverFails(t *testing.T) {
 }
 
 func TestSwitchoverTimesOut(t *testing.T) {
-	s := tell(switchover(core.Done, "")[:2]...)
+	s := tell(switchover(cluster.Done, "")[:2]...)
 	got := shell{}.run(t, "switchover", "--yes", "--timeout", "600ms", "--endpoint", serve(t, s, s.submit))
 	if got.code != cli.ExitTimeout || !strings.Contains(got.err, "op1 has not ended yet. It goes on") {
 		t.Errorf("got %d %q", got.code, got.err)
@@ -145,7 +145,7 @@ func TestSwitchoverTimesOut(t *testing.T) {
 }
 
 func TestNotWaiting(t *testing.T) {
-	s := tell(switchover(core.Done, "")...)
+	s := tell(switchover(cluster.Done, "")...)
 	got := shell{}.run(t, "switchover", "--yes", "--wait=false", "--endpoint", serve(t, s, s.submit))
 	if got.code != cli.ExitOK || got.out != "switchover accepted, operation op1\n" {
 		t.Errorf("got %d %q %q", got.code, got.out, got.err)
@@ -187,7 +187,7 @@ func TestAskingBack(t *testing.T) {
 
 func TestRefusedOperation(t *testing.T) {
 	leaderless := primaryWith(func(s *status.Snapshot) { s.LeaderLive = false })
-	busy := primaryWith(func(s *status.Snapshot) { s.View.Operation = operation(core.Pending, "") })
+	busy := primaryWith(func(s *status.Snapshot) { s.View.Operation = operation(cluster.Pending, "") })
 	for _, c := range []struct {
 		args string
 		snap *status.Snapshot
@@ -201,7 +201,7 @@ func TestRefusedOperation(t *testing.T) {
 		{"switchover -y", busy, nil, cli.ExitRefused,
 			"switchover from mdw to standby is under way: wait for the end, or run pgvigil cancel"},
 		{"switchover -y --leader standby", apitest.Primary(),
-			&core.Refusal{Reason: "the leader is mdw, not standby"}, cli.ExitRefused,
+			&cluster.Refusal{Reason: "the leader is mdw, not standby"}, cli.ExitRefused,
 			"the leader is mdw, not standby"},
 		{"switchover -y --leader mdw --candidate mdw", apitest.Primary(), nil, cli.ExitUsage, "is the leader"},
 		{"failover -y --candidate standby", leaderless, errors.New("the DCS did not answer"),
@@ -209,11 +209,11 @@ func TestRefusedOperation(t *testing.T) {
 		{"reinit -y standby --from nobody", apitest.Primary(), nil, cli.ExitRefused,
 			`cluster demo has no member "nobody"`},
 		{"reinit -y mdw", apitest.Primary(),
-			&core.Refusal{Reason: "mdw leads; it cannot be copied from itself"}, cli.ExitRefused,
+			&cluster.Refusal{Reason: "mdw leads; it cannot be copied from itself"}, cli.ExitRefused,
 			"mdw leads"},
 		{"pause", apitest.Primary(), errors.New("the DCS did not answer"), cli.ExitDCS, "the DCS did not answer"},
 	} {
-		operator := func(context.Context, status.Request) (core.Operation, error) { return core.Operation{}, c.err }
+		operator := func(context.Context, status.Request) (cluster.Operation, error) { return cluster.Operation{}, c.err }
 		got := shell{}.run(t, append(strings.Fields(c.args), "--endpoint", serve(t, published(c.snap), operator))...)
 		if got.code != c.code || !strings.Contains(got.err, c.says) {
 			t.Errorf("%s: got %d %q", c.args, got.code, got.err)
@@ -267,13 +267,13 @@ func TestWhyOfAnotherMember(t *testing.T) {
 // Ensure a pending operation can be cancelled. Ensure the command says so if the handover can no
 // longer be cancelled.
 func TestCancelOperation(t *testing.T) {
-	busy := primaryWith(func(s *status.Snapshot) { s.View.Operation = operation(core.Pending, "") })
+	busy := primaryWith(func(s *status.Snapshot) { s.View.Operation = operation(cluster.Pending, "") })
 	var refusal error
-	endpoint := serve(t, published(busy), func(_ context.Context, r status.Request) (core.Operation, error) {
-		return core.Operation{
+	endpoint := serve(t, published(busy), func(_ context.Context, r status.Request) (cluster.Operation, error) {
+		return cluster.Operation{
 			ID:     "op1",
-			Kind:   core.Switchover,
-			State:  core.Failed,
+			Kind:   cluster.Switchover,
+			State:  cluster.Failed,
 			Result: "cancelled by " + r.By,
 		}, refusal
 	})
@@ -281,7 +281,7 @@ func TestCancelOperation(t *testing.T) {
 		got.out != "switchover op1: cancelled by root@localhost\n" {
 		t.Errorf("%d %q %q", got.code, got.out, got.err)
 	}
-	refusal = &core.Refusal{Reason: "mdw is being stopped for it"}
+	refusal = &cluster.Refusal{Reason: "mdw is being stopped for it"}
 	if got := (shell{}).run(t, "cancel", "--endpoint", endpoint); got.code != cli.ExitRefused ||
 		!strings.Contains(got.err, "being stopped") {
 		t.Errorf("%d %q", got.code, got.err)
@@ -291,21 +291,21 @@ func TestCancelOperation(t *testing.T) {
 // Ensure the command waits for the end of its own reinit while another member is copied. Ensure
 // pgvigil list shows both, and pgvigil cancel names the member.
 func TestReinit(t *testing.T) {
-	with := func(state core.OperationState) *status.Snapshot {
+	with := func(state cluster.OperationState) *status.Snapshot {
 		return primaryWith(func(s *status.Snapshot) {
-			s.View.Reinits.Value.Operations = []core.Operation{
-				{ID: "op0", Kind: core.Reinit, To: "standby", State: core.Pending},
-				{ID: "op1", Kind: core.Reinit, To: "standby1", State: state, Result: "cloned from mdw"},
+			s.View.Reinits.Value.Operations = []cluster.Operation{
+				{ID: "op0", Kind: cluster.Reinit, To: "standby", State: cluster.Pending},
+				{ID: "op1", Kind: cluster.Reinit, To: "standby1", State: state, Result: "cloned from mdw"},
 			}
 		})
 	}
-	s := tell(apitest.Primary(), with(core.Pending), with(core.Done))
+	s := tell(apitest.Primary(), with(cluster.Pending), with(cluster.Done))
 	endpoint := serve(t, s, s.submit)
 	if got := (shell{}).run(t, "reinit", "standby1", "--yes", "--endpoint", endpoint); got.code != cli.ExitOK ||
 		!strings.HasPrefix(got.out, "reinit done: cloned from mdw") {
 		t.Errorf("%d %q %q", got.code, got.out, got.err)
 	}
-	s.Publish(with(core.Pending))
+	s.Publish(with(cluster.Pending))
 	got := shell{}.run(t, "list", "--endpoint", endpoint)
 	for _, line := range []string{"Operation: reinit of standby, pending\n", "Operation: reinit of standby1, pending\n"} {
 		if !strings.Contains(got.out, line) {
@@ -320,7 +320,7 @@ func TestReinit(t *testing.T) {
 
 // Ensure a failover is reported as a switchover if there is a leader.
 func TestFailoverOfALeader(t *testing.T) {
-	s := tell(switchover(core.Done, "standby leads")...)
+	s := tell(switchover(cluster.Done, "standby leads")...)
 	got := shell{}.run(t, "failover", "--yes", "--candidate", "standby", "--endpoint", serve(t, s, s.submit))
 	if got.code != cli.ExitOK || !strings.Contains(got.err, "mdw is the leader, so this is a switchover") {
 		t.Errorf("%d %q", got.code, got.err)

@@ -7,28 +7,28 @@ import (
 	"testing"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
 // manyOperations returns a snapshot with a pending restart, a scheduled switchover, a reinit that
 // is done, and a switchover that failed before.
-func manyOperations(restart core.OperationState) *status.Snapshot {
+func manyOperations(restart cluster.OperationState) *status.Snapshot {
 	s := restartOf(restart, "")
 	const day = int64(1772323200e9)
 	s.View.Restart.Value.At, s.View.Restart.Value.By = day+4e9, "anna@10.0.0.9"
-	s.View.Reinits.Value.Operations = []core.Operation{
-		{ID: "op2", Kind: core.Reinit, To: "standby1", At: day + 3e9, State: core.Done, Result: "cloned from mdw"},
+	s.View.Reinits.Value.Operations = []cluster.Operation{
+		{ID: "op2", Kind: cluster.Reinit, To: "standby1", At: day + 3e9, State: cluster.Done, Result: "cloned from mdw"},
 	}
-	s.View.Schedule.Value.Operations = []core.ScheduledOperation{{
-		Operation: core.Operation{ID: "op3", Kind: core.Switchover, To: "standby", At: day + 2e9, State: core.Scheduled},
+	s.View.Schedule.Value.Operations = []cluster.ScheduledOperation{{
+		Operation: cluster.Operation{ID: "op3", Kind: cluster.Switchover, To: "standby", At: day + 2e9, State: cluster.Scheduled},
 		Due:       day + 7200e9, Until: day + 9000e9,
 	}}
-	s.View.Past.Value.Operations = []core.PastOperation{
-		{Operation: core.Operation{ID: "op2", Kind: core.Reinit, To: "standby1", At: day + 3e9, State: core.Done}},
-		{Operation: core.Operation{ID: "op4", Kind: core.Switchover, At: day, State: core.Failed, Result: "no member can take over"}},
-		{Operation: core.Operation{ID: "op5", Kind: core.Restart, At: day, State: core.Done}, Members: []string{"mdw"}},
+	s.View.Past.Value.Operations = []cluster.PastOperation{
+		{Operation: cluster.Operation{ID: "op2", Kind: cluster.Reinit, To: "standby1", At: day + 3e9, State: cluster.Done}},
+		{Operation: cluster.Operation{ID: "op4", Kind: cluster.Switchover, At: day, State: cluster.Failed, Result: "no member can take over"}},
+		{Operation: cluster.Operation{ID: "op5", Kind: cluster.Restart, At: day, State: cluster.Done}, Members: []string{"mdw"}},
 	}
 	return s
 }
@@ -36,7 +36,7 @@ func manyOperations(restart core.OperationState) *status.Snapshot {
 // Ensure the command lists the operations, shows one of them, cancels one by its ID, and waits for
 // the end of one.
 func TestOperations(t *testing.T) {
-	s := tell(manyOperations(core.Pending))
+	s := tell(manyOperations(cluster.Pending))
 	endpoint := serve(t, s, s.submit)
 	operations := func(args ...string) result {
 		return shell{}.run(t, append([]string{"operations", "--endpoint", endpoint}, args...)...)

@@ -11,37 +11,37 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
 
 // restartOf returns a snapshot during or after a restart of standby and mdw.
-func restartOf(state core.OperationState, result string) *status.Snapshot {
+func restartOf(state cluster.OperationState, result string) *status.Snapshot {
 	return primaryWith(func(s *status.Snapshot) {
 		s.View.Members[1].Value.Postmaster = "2/2"
-		s.View.Restart = core.Versioned[core.RollingRestart]{Rev: 950, Value: core.RollingRestart{
-			Operation: core.Operation{ID: "op1", Kind: core.Restart, State: state, Result: result},
-			Targets:   []core.RestartTarget{{Name: "mdw", Postmaster: "1/1"}, {Name: "standby", Postmaster: "1/1"}},
+		s.View.Restart = cluster.Versioned[cluster.RollingRestart]{Rev: 950, Value: cluster.RollingRestart{
+			Operation: cluster.Operation{ID: "op1", Kind: cluster.Restart, State: state, Result: result},
+			Targets:   []cluster.RestartTarget{{Name: "mdw", Postmaster: "1/1"}, {Name: "standby", Postmaster: "1/1"}},
 		}}
 	})
 }
 
 // Ensure the command requests a restart and waits for its end, and pgvigil list shows the restart.
 func TestRestart(t *testing.T) {
-	s := tell(apitest.Primary(), restartOf(core.Pending, ""), restartOf(core.Done, "PostgreSQL restarted on mdw, standby"))
+	s := tell(apitest.Primary(), restartOf(cluster.Pending, ""), restartOf(cluster.Done, "PostgreSQL restarted on mdw, standby"))
 	endpoint := serve(t, s, s.submit)
 	got := shell{}.run(t, "restart", "mdw", "standby", "--yes", "--endpoint", endpoint)
 	if got.code != cli.ExitOK || !strings.HasPrefix(got.out, "restart done: PostgreSQL restarted on mdw, standby (") {
 		t.Errorf("%d %q %q", got.code, got.out, got.err)
 	}
 	want := []status.Request{{
-		Kind: "restart", By: "root@localhost", Restart: core.RestartRequest{Members: []string{"mdw", "standby"}},
+		Kind: "restart", By: "root@localhost", Restart: cluster.RestartRequest{Members: []string{"mdw", "standby"}},
 	}}
 	if diff := cmp.Diff(want, s.requests()); diff != "" {
 		t.Error(diff)
 	}
-	s.Publish(restartOf(core.Pending, ""))
+	s.Publish(restartOf(cluster.Pending, ""))
 	const line = "Operation: restart of standby, mdw, pending\n"
 	if got := (shell{}).run(t, "list", "--endpoint", endpoint); !strings.Contains(got.out, line) {
 		t.Errorf("%q lacks %q", got.out, line)
@@ -50,9 +50,9 @@ func TestRestart(t *testing.T) {
 
 // Ensure a restart fails if PostgreSQL came back without the settings that it was restarted for.
 func TestRestartWithRefusedSettings(t *testing.T) {
-	done := restartOf(core.Done, "PostgreSQL restarted on mdw, standby")
+	done := restartOf(cluster.Done, "PostgreSQL restarted on mdw, standby")
 	done.View.Members[1].Value.Message = "PostgreSQL runs without settings that it refuses: shared_buffers = '9TB' (no memory)"
-	s := tell(apitest.Primary(), restartOf(core.Pending, ""), done)
+	s := tell(apitest.Primary(), restartOf(cluster.Pending, ""), done)
 	got := shell{}.run(t, "restart", "--pending", "--yes", "--endpoint", serve(t, s, s.submit))
 	if got.code != cli.ExitError || got.out != "" || !strings.Contains(got.err, "but not all settings are in force: standby: ") {
 		t.Errorf("%d %q %q", got.code, got.out, got.err)
@@ -102,7 +102,7 @@ func TestSchedule(t *testing.T) {
 	at := time.Date(2030, 1, 1, 1, 0, 0, 0, time.UTC)
 	want := []status.Request{
 		{Kind: "switchover", By: "root@localhost", ScheduledAt: at, Window: time.Hour},
-		{Kind: "restart", By: "root@localhost", ScheduledAt: at, Window: time.Hour, Restart: core.RestartRequest{Members: []string{}, Pending: true}},
+		{Kind: "restart", By: "root@localhost", ScheduledAt: at, Window: time.Hour, Restart: cluster.RestartRequest{Members: []string{}, Pending: true}},
 	}
 	if diff := cmp.Diff(want, s.requests()); diff != "" {
 		t.Error(diff)
@@ -114,8 +114,8 @@ func TestSchedule(t *testing.T) {
 		}
 	}
 	s.Publish(primaryWith(func(s *status.Snapshot) {
-		op := core.Operation{ID: "op1", Kind: core.Restart, State: core.Scheduled}
-		s.View.Schedule.Value.Operations = []core.ScheduledOperation{{Operation: op, Due: at.UnixNano(), Until: at.Add(time.Hour).UnixNano()}}
+		op := cluster.Operation{ID: "op1", Kind: cluster.Restart, State: cluster.Scheduled}
+		s.View.Schedule.Value.Operations = []cluster.ScheduledOperation{{Operation: op, Due: at.UnixNano(), Until: at.Add(time.Hour).UnixNano()}}
 	}))
 	const line = "Scheduled: restart of all members, between 2030-01-01T01:00:00Z and 2030-01-01T02:00:00Z (op1)\n"
 	if got := (shell{}).run(t, "list", "--endpoint", endpoint); !strings.Contains(got.out, line) {

@@ -14,7 +14,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -22,26 +22,26 @@ import (
 // and use it at once. standby has a work_mem of its own.
 type settingsOfDemo struct {
 	apitest.Source
-	settings core.ClusterSettings
+	settings cluster.ClusterSettings
 }
 
-func (d *settingsOfDemo) Change(_ context.Context, c status.SettingsChange) (core.SettingsRevision, error) {
-	r := core.SettingsRevision{
-		Number: d.settings.LastNumber() + 1, Parameters: map[string]string{}, By: c.By, Reason: c.Reason, State: core.Pending,
+func (d *settingsOfDemo) Change(_ context.Context, c status.SettingsChange) (cluster.SettingsRevision, error) {
+	r := cluster.SettingsRevision{
+		Number: d.settings.LastNumber() + 1, Parameters: map[string]string{}, By: c.By, Reason: c.Reason, State: cluster.Pending,
 	}
 	r.ID = string(rune('a' + r.Number))
 	if !c.Replace {
 		maps.Copy(r.Parameters, d.settings.InForce().Parameters)
 	}
 	ended := r
-	ended.State = core.Done
+	ended.State = cluster.Done
 	for name, value := range c.Parameters {
 		switch {
 		case value == nil:
 			delete(r.Parameters, name)
 			continue
 		case *value == "bad":
-			ended.State, ended.Result = core.Failed, "mdw: bad value."
+			ended.State, ended.Result = cluster.Failed, "mdw: bad value."
 		}
 		r.Parameters[name] = *value
 	}

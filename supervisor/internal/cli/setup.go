@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
@@ -115,7 +115,7 @@ func (r *setupRun) isInteractive() bool { return r.app.InTerminal && !r.yes }
 func (r *setupRun) prepareTarget(answers map[string]string) (err error) {
 	path, asked := r.app.configPath()
 	if _, further := answers["port-offset"]; further && !asked {
-		if !core.ValidName(answers["cluster"]) {
+		if !cluster.ValidName(answers["cluster"]) {
 			return usageErrorf("--port-offset needs --cluster with a valid name, because the directory of the configuration has this name")
 		}
 		path = platform.Instance(answers["cluster"]).ConfigDir()

@@ -17,7 +17,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli/terminal"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli/top"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -53,7 +53,7 @@ type topSource struct {
 	// clients contains the clients of all members, by their names.
 	clients map[string]*client
 	// epoch is the epoch whose leader accepts writes since a time.
-	epoch core.Epoch
+	epoch cluster.Epoch
 	since time.Time
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli/terminal/terminaltest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
@@ -34,7 +34,7 @@ func serveEvents(t *testing.T) *eventServer {
 	t.Helper()
 	s := &eventServer{}
 	s.Server = httptest.NewServer(api.New(api.Config{
-		Source: published(apitest.Quorum()), Now: func() core.Instant { return apitest.Now },
+		Source: published(apitest.Quorum()), Now: func() cluster.Instant { return apitest.Now },
 		Events: func() []events.Record {
 			s.mu.Lock()
 			defer s.mu.Unlock()

@@ -19,8 +19,8 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/notifications"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -147,7 +147,7 @@ func notification(t *testing.T, snap *status.Snapshot) string {
 	for _, believed := range []bool{false, true} {
 		s, view := *snap, *snap.View
 		s.View, view.Members = &view, slices.Clone(view.Members)
-		view.Members[0].Value.Notified = []core.Notified{{Receiver: "webhook", Epoch: s.Hold.Epoch, Degraded: believed}}
+		view.Members[0].Value.Notified = []cluster.Notified{{Receiver: "webhook", Epoch: s.Hold.Epoch, Degraded: believed}}
 		n := notifications.New(&config.Notify{Webhook: &config.Webhook{URL: config.Secret(server.URL)}},
 			apitest.Events, slog.New(slog.DiscardHandler))
 		n.OnTick(&s)

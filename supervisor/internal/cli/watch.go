@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
@@ -34,7 +34,7 @@ of them are lost, and prints each event once.`,
 	since := c.Flags().Uint64("since", 0, "with --events: first epoch whose events are printed (default: the current epoch)")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if *only {
-			return a.watchEvents(c.Context(), f, core.Epoch(*since))
+			return a.watchEvents(c.Context(), f, cluster.Epoch(*since))
 		}
 		if c.Flags().Changed("since") {
 			return usageErrorf("--since works only with --events")
@@ -54,7 +54,7 @@ of them are lost, and prints each event once.`,
 
 // watchEvents prints the events from an epoch on, until the context ends. With epoch 0, it begins
 // with the current epoch. An event of a member that was cut off is printed when the member is back.
-func (a *App) watchEvents(ctx context.Context, f *format, since core.Epoch) error {
+func (a *App) watchEvents(ctx context.Context, f *format, since cluster.Epoch) error {
 	w, err := a.newMembersWatcher()
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
@@ -91,7 +91,7 @@ func (d *decoder) readCertificates(c *Config, root *decoded) {
 		)
 	}
 	for _, name := range c.Certificates.Names {
-		if !core.ValidHost(name) {
+		if !cluster.ValidHost(name) {
 			d.diags.errorf(
 				b.placeOf("names"),
 				"Unusable name in \"names\"",
@@ -121,7 +121,7 @@ func (d *decoder) hostNames(c *Config, more []string) []string {
 			names = append(names, name)
 		}
 	}
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !core.ValidHost(name) })
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !cluster.ValidHost(name) })
 }
 
 // ownPeerURL returns the URL at which the other members reach this host's member of the embedded

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // NameRule explains to users which names core.ValidName accepts.
@@ -40,7 +40,7 @@ func (d *decoder) readCluster(c *Config, root *decoded) {
 }
 
 func (d *decoder) checkName(what, name string, at hcl.Range) {
-	if !core.ValidName(name) {
+	if !cluster.ValidName(name) {
 		d.diags.errorf(at, fmt.Sprintf("%q cannot be the name of a %s", name, what), NameRule)
 	}
 }
@@ -123,7 +123,7 @@ func (d *decoder) readMember(l *Loader, b *decoded) string {
 		return ""
 	}
 	name = strings.ToLower(name)
-	if !core.ValidName(name) {
+	if !cluster.ValidName(name) {
 		d.diags.errorf(
 			b.header,
 			"The host name cannot be the name of the member",

@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 const rest = `
@@ -199,7 +199,7 @@ log {
 		Auth: &APIAuth{Username: "admin", Password: "s3cret"}}); !cmp.Equal(want, c.API) {
 		t.Errorf("api: %s", cmp.Diff(want, c.API))
 	}
-	if p := c.Policy(); !p.Quorum || !p.Failsafe || !p.PreferOtherZone || p.SyncStandbys != 2 || p.MinSync != 0 || p.SuspectAfter != 1200*core.Millisecond {
+	if p := c.Policy(); !p.Quorum || !p.Failsafe || !p.PreferOtherZone || p.SyncStandbys != 2 || p.MinSync != 0 || p.SuspectAfter != 1200*cluster.Millisecond {
 		t.Errorf("policy: %+v", p)
 	}
 	if c.Heartbeats.SecretFile != "/etc/pgvigil/heartbeat.secret" {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"strconv"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -22,17 +23,17 @@ func (c *Config) Policy() core.Policy {
 			Priority:   c.Tags.FailoverPriority,
 			Tags:       c.Tags.publishedTags(),
 		},
-		TTL:             core.Span(c.Timing.TTL),
+		TTL:             cluster.Span(c.Timing.TTL),
 		DriftPPM:        c.Timing.DriftPPM,
 		Quorum:          c.Durability == DurabilityQuorum,
 		Failsafe:        c.Failsafe,
 		SyncStandbys:    c.Quorum.SyncStandbys,
 		MinSync:         c.Quorum.MinSync,
 		PreferOtherZone: c.Quorum.PreferOtherZone,
-		SuspectAfter:    core.Span(c.Quorum.SuspectAfter),
+		SuspectAfter:    cluster.Span(c.Quorum.SuspectAfter),
 		MaximumLag:      c.MaximumLagOnFailover,
-		StopPatience:    core.Span(c.Timing.PrimaryStopTimeout),
-		StartTimeout:    core.Span(c.Timing.PrimaryStartTimeout),
+		StopPatience:    cluster.Span(c.Timing.PrimaryStopTimeout),
+		StartTimeout:    cluster.Span(c.Timing.PrimaryStartTimeout),
 		Reclone:         c.Server.RemoveDataOnRewindFailure,
 	}
 }

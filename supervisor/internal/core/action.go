@@ -2,6 +2,8 @@
 
 package core
 
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+
 // ActionKind names an action. Each kind is either exactly one call of a plugin or one local effect.
 // The local kinds are ActFence, ActCancel, ActArm, ActDisarm, ActExit, ActRefuse and ActPromise.
 type ActionKind string
@@ -69,22 +71,22 @@ func PostgresActions() []ActionKind {
 // name.
 type Action struct {
 	Kind  ActionKind
-	Epoch Epoch
+	Epoch cluster.Epoch
 
-	Commit   *Commit  // commit
-	Until    Instant  // arm
-	Peer     *Peer    // start (nil: no upstream), follow, clone, rewind; stop: the source of the rewind or copy that comes next
-	Replace  bool     // clone: an existing data directory is replaced; stop with Peer: an operator asked for the copy
-	Leads    bool     // start: a promotion follows
-	Patience Span     // stop
-	Timeline Timeline // promote: the new timeline must be greater
-	Elected  Position // promote: PostgreSQL must confirm this position, unless it is zero
-	Members  []string // promote, apply: the other members, by name ascending
-	Sync     SyncSet  // promote, apply
-	Settle   bool     // apply: PostgreSQL must prove that every process uses Sync
-	Promise  *Promise // promise
-	Routes   *Routes  // route, let-go; stop: the routes to send before the stop (nil: none)
-	Message  string   // refuse: the reason, for people
+	Commit   *Commit          // commit
+	Until    cluster.Instant  // arm
+	Peer     *Peer            // start (nil: no upstream), follow, clone, rewind; stop: the source of the rewind or copy that comes next
+	Replace  bool             // clone: an existing data directory is replaced; stop with Peer: an operator asked for the copy
+	Leads    bool             // start: a promotion follows
+	Patience cluster.Span     // stop
+	Timeline cluster.Timeline // promote: the new timeline must be greater
+	Elected  cluster.Position // promote: PostgreSQL must confirm this position, unless it is zero
+	Members  []string         // promote, apply: the other members, by name ascending
+	Sync     SyncSet          // promote, apply
+	Settle   bool             // apply: PostgreSQL must prove that every process uses Sync
+	Promise  *Promise         // promise
+	Routes   *Routes          // route, let-go; stop: the routes to send before the stop (nil: none)
+	Message  string           // refuse: the reason, for people
 
 	Operation string // hold-back: the handover
 }
@@ -116,28 +118,15 @@ const (
 // otherwise.
 type Commit struct {
 	Purpose  CommitPurpose
-	Compares []Compare
-	Writes   []Write
-}
-
-// Compare holds if the commit with revision Rev was the last one that wrote Key. Rev 0 means that
-// Key does not exist.
-type Compare struct {
-	Key string
-	Rev Revision
-}
-
-// Write sets Key to Record. It removes Key when Record is nil.
-type Write struct {
-	Key    string
-	Record Record
+	Compares []cluster.Compare
+	Writes   []cluster.Write
 }
 
 // Leader returns the leader record that the commit writes, or nil. The loop hands the record back
 // in Committed.
-func (c *Commit) Leader() *Leader {
+func (c *Commit) Leader() *cluster.Leader {
 	for _, w := range c.Writes {
-		if l, ok := w.Record.(Leader); ok {
+		if l, ok := w.Record.(cluster.Leader); ok {
 			return &l
 		}
 	}
@@ -146,9 +135,9 @@ func (c *Commit) Leader() *Leader {
 
 // Cohort returns the cohort record that the commit writes, or nil. The loop hands the record back
 // in Committed.
-func (c *Commit) Cohort() *Cohort {
+func (c *Commit) Cohort() *cluster.Cohort {
 	for _, w := range c.Writes {
-		if k, ok := w.Record.(Cohort); ok {
+		if k, ok := w.Record.(cluster.Cohort); ok {
 			return &k
 		}
 	}
@@ -157,7 +146,7 @@ func (c *Commit) Cohort() *Cohort {
 
 // comparedRevision returns the revision that the commit compares a key with. It returns 0 for a key
 // that is not compared.
-func (c *Commit) comparedRevision(key string) Revision {
+func (c *Commit) comparedRevision(key string) cluster.Revision {
 	for _, x := range c.Compares {
 		if x.Key == key {
 			return x.Rev
@@ -169,10 +158,10 @@ func (c *Commit) comparedRevision(key string) Revision {
 // Routes tells routers where the primary and the replicas are. It is always the complete state and
 // never a difference to earlier routes.
 type Routes struct {
-	Epoch    Epoch
+	Epoch    cluster.Epoch
 	Primary  *Endpoint
 	Replicas []Endpoint
-	OwnRole  Role
+	OwnRole  cluster.Role
 	// CutOff says that this host reaches neither another member nor the DCS.
 	CutOff bool
 	// PrimaryBlocked says that this host cannot open connections to the PostgreSQL of Primary.

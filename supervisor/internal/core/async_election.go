@@ -5,14 +5,16 @@ package core
 import (
 	"cmp"
 	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // standing contains the values by which candidates are ranked. Timeline numbers are not part of it,
 // because two histories may have used the same number.
 type standing struct {
-	epoch    Epoch // of the last WAL
-	lsn      LSN
-	lag      LSN // received but not yet replayed
+	epoch    cluster.Epoch // of the last WAL
+	lsn      cluster.LSN
+	lag      cluster.LSN // received but not yet replayed
 	priority int
 	name     string
 	witness  bool
@@ -40,7 +42,7 @@ func compareStandings(a, b standing) int {
 	)
 }
 
-func standingOf(m Member) standing {
+func standingOf(m cluster.Member) standing {
 	s := standing{epoch: m.WalEpoch, lsn: m.LSN, name: m.Name, witness: m.Witness}
 	s.priority = electionPriority(m.Priority, m.CannotServe)
 	if m.LSN > m.Replayed {
@@ -50,8 +52,8 @@ func standingOf(m Member) standing {
 }
 
 // otherCandidates returns the other live members that may lead.
-func (f *facts) otherCandidates() []Member {
-	var out []Member
+func (f *facts) otherCandidates() []cluster.Member {
+	var out []cluster.Member
 	for _, m := range f.view.Members {
 		if f.mayStand(m.Value) {
 			out = append(out, m.Value)
@@ -61,7 +63,7 @@ func (f *facts) otherCandidates() []Member {
 }
 
 // mayStand reports whether another member may take part in an election.
-func (f *facts) mayStand(m Member) bool {
+func (f *facts) mayStand(m cluster.Member) bool {
 	if m.Name == f.p.Self.Name || m.Name == f.deadLeader() {
 		return false
 	}
@@ -73,8 +75,8 @@ func (f *facts) mayStand(m Member) bool {
 
 // isStandby reports whether PostgreSQL is a standby, including one that accepts no sessions yet.
 // Only such a standby reports its role while it is starting.
-func isStandby(s Status, r Role) bool {
-	return r == RoleStandby && (s == StatusRunning || s == StatusStarting)
+func isStandby(s cluster.Status, r cluster.Role) bool {
+	return r == cluster.RoleStandby && (s == cluster.StatusRunning || s == cluster.StatusStarting)
 }
 
 // deadLeader returns the leader whose leadership ran out. A leader that released its leadership may
@@ -122,7 +124,7 @@ func (f *facts) hasReleasedWAL() bool {
 
 // containsLeaderWAL reports whether WAL that ends at p contains all the WAL of the leader that
 // released. The timeline must be the same: only one epoch writes on a timeline.
-func (f *facts) containsLeaderWAL(p Position) bool {
+func (f *facts) containsLeaderWAL(p cluster.Position) bool {
 	return p.Timeline == f.leader.Timeline && p.LSN >= f.leader.LSN
 }
 
@@ -136,16 +138,16 @@ func (f *facts) preferredMayTakeOver() bool {
 		return false
 	}
 	own := electionPriority(f.p.Self.Priority, f.ownDefect())
-	return slices.ContainsFunc(f.otherCandidates(), func(m Member) bool {
+	return slices.ContainsFunc(f.otherCandidates(), func(m cluster.Member) bool {
 		return electionPriority(m.Priority, m.CannotServe) > own && f.mayContainLeaderWAL(m)
 	})
 }
 
 // mayContainLeaderWAL reports whether another member may have all the WAL of the leader that
 // released. The position in its record is exact as soon as this member has noticed the release.
-func (f *facts) mayContainLeaderWAL(m Member) bool {
+func (f *facts) mayContainLeaderWAL(m cluster.Member) bool {
 	if m.ElectionEpoch == f.view.Epoch.Value.Epoch {
-		return f.containsLeaderWAL(Position{m.Timeline, m.LSN})
+		return f.containsLeaderWAL(cluster.Position{Timeline: m.Timeline, LSN: m.LSN})
 	}
 	return m.Timeline == f.leader.Timeline && !m.MayLackWAL
 }
@@ -169,7 +171,7 @@ func (f *facts) madeRoomForOther() bool {
 	if hasQuorumDurability(f.o.View) && !f.leader.FinalLSN {
 		return false // the successor needs the ballot of this member
 	}
-	if to == f.leader.Holder && !f.op.isInPlace() {
+	if to == f.leader.Holder && !f.op.IsInPlace() {
 		return false
 	}
 	if !f.memberAlive(to) || f.o.Now.Sub(f.s.LeaderlessSince) >= f.p.ReturnGrace() {
@@ -182,7 +184,7 @@ func (f *facts) madeRoomForOther() bool {
 	if to == f.leader.Holder && m.LSN == 0 {
 		return true
 	}
-	return f.containsLeaderWAL(Position{m.Timeline, m.LSN})
+	return f.containsLeaderWAL(cluster.Position{Timeline: m.Timeline, LSN: m.LSN})
 }
 
 // tooFarBehind reports whether this member lacks more WAL than the configuration allows.
@@ -199,5 +201,5 @@ func (f *facts) rewindDue() bool {
 	if f.s.Ladder.Rung == RungRewind {
 		return true
 	}
-	return f.postgresDown() && (f.pg.Role != RoleStandby || f.walPastFork())
+	return f.postgresDown() && (f.pg.Role != cluster.RoleStandby || f.walPastFork())
 }

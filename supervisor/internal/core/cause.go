@@ -2,54 +2,35 @@
 
 package core
 
-// Cause is the reason why a leadership began, as pgvigil history shows it.
-type Cause string
-
-// The causes. A leader that gives up writes the cause into its record. If the record contains no
-// cause, the next leader records that the leader was lost.
-const (
-	CauseFirst      Cause = "first leader"
-	CauseSwitchover Cause = "switchover"
-	CauseFailover   Cause = "failover by hand"
-	CauseRestart    Cause = "restart" // the same member leads again
-	CauseCrash      Cause = "crash of PostgreSQL"
-	CauseShutdown   Cause = "shutdown"
-	CauseGaveUp     Cause = "leader gave up"
-	CauseLost       Cause = "leader lost"
-)
-
-// Planned reports whether the last leader handed over as planned, or restarted PostgreSQL in place.
-func (c Cause) Planned() bool {
-	return c == CauseSwitchover || c == CauseRestart || c == CauseShutdown
-}
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 
 // requestedCause returns the kind of leader change that an operator asked for. It is empty when
 // there is none. A restart in place does not ask for another leader.
-func (f *facts) requestedCause() Cause {
+func (f *facts) requestedCause() cluster.Cause {
 	switch {
-	case f.op.isInPlace():
+	case f.op.IsInPlace():
 		return ""
-	case f.op.Kind == Switchover:
-		return CauseSwitchover
-	case f.op.Kind == Failover:
-		return CauseFailover
+	case f.op.Kind == cluster.Switchover:
+		return cluster.CauseSwitchover
+	case f.op.Kind == cluster.Failover:
+		return cluster.CauseFailover
 	}
 	return ""
 }
 
 // releaseCause returns why this member gives up its leadership.
-func (f *facts) releaseCause() Cause {
+func (f *facts) releaseCause() cluster.Cause {
 	switch {
 	case f.requestedCause() != "":
 		return f.requestedCause()
-	case f.op.isInPlace():
-		return CauseRestart
+	case f.op.IsInPlace():
+		return cluster.CauseRestart
 	case !f.hasOpened():
-		return CauseGaveUp // clients have had no primary since an earlier leader ended
+		return cluster.CauseGaveUp // clients have had no primary since an earlier leader ended
 	case f.o.Stopping:
-		return CauseShutdown
+		return cluster.CauseShutdown
 	}
-	return CauseCrash // only a crash ends a primary that leads
+	return cluster.CauseCrash // only a crash ends a primary that leads
 }
 
 // hasOpened reports whether PostgreSQL here has been an open primary in the epoch of this
@@ -61,25 +42,25 @@ func (f *facts) hasOpened() bool { return f.s.WalEpoch == f.s.Hold.Epoch }
 // leader even though the cluster is paused.
 func (f *facts) primaryOwed() bool {
 	switch f.leader.Cause {
-	case CauseSwitchover, CauseFailover, CauseRestart, CauseGaveUp:
+	case cluster.CauseSwitchover, cluster.CauseFailover, cluster.CauseRestart, cluster.CauseGaveUp:
 		return true
 	}
 	return f.s.EndedPrimary
 }
 
 // takeCause returns why this member takes the leadership.
-func (f *facts) takeCause() Cause {
+func (f *facts) takeCause() cluster.Cause {
 	switch {
 	case f.requestedCause() != "":
 		return f.requestedCause()
 	case !f.view.Epoch.Exists():
-		return CauseFirst
-	case f.leader.Released && f.leader.Cause == CauseRestart && f.leader.Holder != f.p.Self.Name:
-		return CauseLost // the leader did not come back from its restart
+		return cluster.CauseFirst
+	case f.leader.Released && f.leader.Cause == cluster.CauseRestart && f.leader.Holder != f.p.Self.Name:
+		return cluster.CauseLost // the leader did not come back from its restart
 	case f.leader.Released && f.leader.Cause != "":
 		return f.leader.Cause
 	case f.leader.Released:
-		return CauseGaveUp
+		return cluster.CauseGaveUp
 	}
-	return CauseLost
+	return cluster.CauseLost
 }

@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // IsIdle reports whether this member has nothing to do: it is an open leader whose PostgreSQL
 // follows the cohort record, or it is a standby that streams, and all its writes to the DCS are
@@ -19,22 +23,22 @@ func IsIdle(s State, o Observation) bool {
 		return false
 	}
 	leaderless := s.LeaderlessSince != 0
-	if !s.Claim.Done || leaderless || v.Operation.Value.State == Pending {
+	if !s.Claim.Done || leaderless || v.Operation.Value.State == cluster.Pending {
 		return false
 	}
-	if v.Restart.Value.State == Pending {
+	if v.Restart.Value.State == cluster.Pending {
 		return false
 	}
 	if v.Revision < s.LastCommit || pg.At < s.LastJobEnd {
 		return false
 	}
-	if pg.Status != StatusRunning {
+	if pg.Status != cluster.StatusRunning {
 		return false
 	}
 	if s.Hold.Epoch == 0 {
 		return receivesWAL(pg)
 	}
-	return pg.Role == RolePrimary && s.inStep()
+	return pg.Role == cluster.RolePrimary && s.inStep()
 }
 
 // WantsFrequentReports reports whether PostgreSQL should be observed more often than usual. This is
@@ -52,11 +56,11 @@ func WantsFrequentReports(s State, o Observation, p Policy) bool {
 // connected to the host that has failed. It is also necessary for a leader whose heartbeats are no
 // longer answered. The argument s is the state that Decide returned for o.
 func WantsFrequentReads(s State, o Observation) bool {
-	const enough = 5 * Second
+	const enough = 5 * cluster.Second
 	if o.View == nil {
 		return false
 	}
-	recent := func(since Instant) bool { return since != 0 && o.Now.Sub(since) < enough }
+	recent := func(since cluster.Instant) bool { return since != 0 && o.Now.Sub(since) < enough }
 	voted := s.Voted != 0 && s.Voted == o.View.Epoch.Value.Epoch
 	if voted && (s.VotedAt == 0 || recent(s.VotedAt)) {
 		return true
@@ -75,7 +79,7 @@ func (s State) inStep() bool {
 // QuietView reports whether two views of the DCS differ only in counters, positions, and renewals
 // by this member itself. A renewal by another leader is not quiet, because the lease of the other
 // leader counts from the instant at which this member sees the renewal.
-func QuietView(before, after *View, self string) bool {
+func QuietView(before, after *cluster.View, self string) bool {
 	return before.Era == after.Era && before.Patroni == after.Patroni && before.Identity == after.Identity && before.Config == after.Config &&
 		before.Epoch == after.Epoch && before.Cohort.Rev == after.Cohort.Rev && before.Operation == after.Operation &&
 		before.Reinits.Rev == after.Reinits.Rev && before.Restart.Rev == after.Restart.Rev &&
@@ -86,7 +90,7 @@ func QuietView(before, after *View, self string) bool {
 		slices.Equal(before.Ballots, after.Ballots) && slices.Equal(before.History, after.History)
 }
 
-func quietLeader(before, after Versioned[Leader], self string) bool {
+func quietLeader(before, after cluster.Versioned[cluster.Leader], self string) bool {
 	if before.Rev == after.Rev {
 		return true
 	}
@@ -98,7 +102,7 @@ func quietLeader(before, after Versioned[Leader], self string) bool {
 	return a == b && a.Holder == self
 }
 
-func quietMember(before, after Versioned[Member]) bool {
+func quietMember(before, after cluster.Versioned[cluster.Member]) bool {
 	if before.Rev == after.Rev {
 		return true
 	}
@@ -108,7 +112,7 @@ func quietMember(before, after Versioned[Member]) bool {
 // QuietPostgres reports whether two reports about a running PostgreSQL differ only in positions.
 func QuietPostgres(before, after *Postgres) bool {
 	a, b := before, after
-	return a.Status == StatusRunning && b.Status == StatusRunning && a.Role == b.Role && a.Message == b.Message &&
+	return a.Status == cluster.StatusRunning && b.Status == cluster.StatusRunning && a.Role == b.Role && a.Message == b.Message &&
 		a.Empty == b.Empty && a.HalfRewound == b.HalfRewound && a.SystemID == b.SystemID && a.Timeline == b.Timeline &&
 		(a.LSN == 0) == (b.LSN == 0) &&
 		quietReceiver(a.Receiver, b.Receiver) && slices.EqualFunc(a.Senders, b.Senders, quietSender) &&

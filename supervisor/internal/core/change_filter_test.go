@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // eachChange calls check once for each field of the struct, with a copy of v in which this field is
@@ -50,7 +52,7 @@ func change(t *testing.T, f reflect.Value) {
 
 // Ensure sameMember ignores only the counter of writes and the positions.
 func TestSameMember(t *testing.T) {
-	m := Member{
+	m := cluster.Member{
 		Name:           "node1",
 		LSN:            7,
 		Replayed:       7,
@@ -62,13 +64,13 @@ func TestSameMember(t *testing.T) {
 		t.Error("differs from itself")
 	}
 	moving := []string{"Beat", "LSN", "Replayed"}
-	eachChange(t, m, func(field string, changed Member) {
+	eachChange(t, m, func(field string, changed cluster.Member) {
 		if same, want := sameMember(m, changed), slices.Contains(moving, field); same != want {
 			t.Errorf("%s changed: same is %t", field, same)
 		}
 	})
 	m.ElectionEpoch = 3
-	eachChange(t, m, func(field string, changed Member) {
+	eachChange(t, m, func(field string, changed cluster.Member) {
 		if same, want := sameMember(m, changed), field == "Beat"; same != want {
 			t.Errorf("%s changed in a race: same is %t", field, same)
 		}
@@ -78,7 +80,7 @@ func TestSameMember(t *testing.T) {
 // Ensure QuietPostgres ignores only positions.
 func TestQuietPostgres(t *testing.T) {
 	pg := Postgres{
-		Status: StatusRunning, LSN: 7, Receiver: &Receiver{Status: "streaming"}, Senders: []Sender{{Member: "node2", Sent: 7}},
+		Status: cluster.StatusRunning, LSN: 7, Receiver: &Receiver{Status: "streaming"}, Senders: []Sender{{Member: "node2", Sent: 7}},
 	}
 	moving := []string{"At", "LSN", "Received", "Replayed", "ReplayedAtUnix", "WorkDone"}
 	eachChange(t, pg, func(field string, changed Postgres) {
@@ -102,7 +104,7 @@ func TestQuietPostgres(t *testing.T) {
 		}
 	})
 	stopped := pg
-	stopped.Status = StatusStopped
+	stopped.Status = cluster.StatusStopped
 	if QuietPostgres(&stopped, &stopped) {
 		t.Error("a PostgreSQL that does not run is quiet")
 	}
@@ -110,19 +112,19 @@ func TestQuietPostgres(t *testing.T) {
 
 // Ensure QuietView ignores only counters of writes and renewals by this member.
 func TestQuietView(t *testing.T) {
-	v := View{
-		Revision: 7, Leader: Versioned[Leader]{Rev: 7, Value: Leader{Holder: "node1"}},
-		Members: []Versioned[Member]{{Rev: 6, Value: Member{Name: "node2"}}},
+	v := cluster.View{
+		Revision: 7, Leader: cluster.Versioned[cluster.Leader]{Rev: 7, Value: cluster.Leader{Holder: "node1"}},
+		Members: []cluster.Versioned[cluster.Member]{{Rev: 6, Value: cluster.Member{Name: "node2"}}},
 	}
-	eachChange(t, v, func(field string, changed View) {
+	eachChange(t, v, func(field string, changed cluster.View) {
 		if quiet, want := QuietView(&v, &changed, "node1"), slices.Contains([]string{"Revision", "AskedAt", "SeenAt"}, field); quiet != want {
 			t.Errorf("%s changed: quiet is %t", field, quiet)
 		}
 	})
 	moving := []string{"Renewal", "SentAt", "LSN"}
-	eachChange(t, v.Leader.Value, func(field string, changed Leader) {
+	eachChange(t, v.Leader.Value, func(field string, changed cluster.Leader) {
 		after := v
-		after.Leader = Versioned[Leader]{Rev: 8, Value: changed}
+		after.Leader = cluster.Versioned[cluster.Leader]{Rev: 8, Value: changed}
 		if quiet, want := QuietView(&v, &after, "node1"), slices.Contains(moving, field); quiet != want {
 			t.Errorf("%s of the own leader record changed: quiet is %t", field, quiet)
 		}
@@ -131,11 +133,11 @@ func TestQuietView(t *testing.T) {
 		}
 	})
 	beat := v
-	beat.Members = []Versioned[Member]{{Rev: 8, Value: Member{Name: "node2", Beat: 1}}}
+	beat.Members = []cluster.Versioned[cluster.Member]{{Rev: 8, Value: cluster.Member{Name: "node2", Beat: 1}}}
 	if !QuietView(&v, &beat, "node1") {
 		t.Error("a beat is news")
 	}
-	beat.Members[0].Value.Status = StatusCrashed
+	beat.Members[0].Value.Status = cluster.StatusCrashed
 	if QuietView(&v, &beat, "node1") {
 		t.Error("a crash is quiet")
 	}
@@ -143,8 +145,8 @@ func TestQuietView(t *testing.T) {
 
 // Ensure IsIdle returns false while anything is in progress.
 func TestIdleOnlyWithoutWork(t *testing.T) {
-	view := View{Revision: 7}
-	pg := Postgres{At: 5, Status: StatusRunning, Role: RolePrimary}
+	view := cluster.View{Revision: 7}
+	pg := Postgres{At: 5, Status: cluster.StatusRunning, Role: cluster.RolePrimary}
 	calm := State{
 		Durable:    Durable{OfBoot: OfBoot{Hold: Hold{Epoch: 1}}},
 		Claim:      Claim{Done: true},
@@ -166,20 +168,20 @@ func TestIdleOnlyWithoutWork(t *testing.T) {
 		"report older than job":  func(s *State, _ *Observation) { s.LastJobEnd = 6 },
 		"primary without a hold": func(s *State, _ *Observation) { s.Hold = Hold{} },
 		"down": func(_ *State, o *Observation) {
-			o.Postgres = &Postgres{At: 5, Status: StatusCrashed, Role: RolePrimary}
+			o.Postgres = &Postgres{At: 5, Status: cluster.StatusCrashed, Role: cluster.RolePrimary}
 		},
 		"standby that does not stream": func(s *State, o *Observation) {
 			s.Hold = Hold{}
-			o.Postgres = &Postgres{At: 5, Status: StatusRunning, Role: RoleStandby}
+			o.Postgres = &Postgres{At: 5, Status: cluster.StatusRunning, Role: cluster.RoleStandby}
 		},
 		"operation pending": func(_ *State, o *Observation) {
-			o.View = &View{Revision: 7, Operation: Versioned[Operation]{Value: Operation{State: Pending}}}
+			o.View = &cluster.View{Revision: 7, Operation: cluster.Versioned[cluster.Operation]{Value: cluster.Operation{State: cluster.Pending}}}
 		},
 		"lacking":            func(s *State, _ *Observation) { s.MayLackWAL = true },
 		"voted":              func(s *State, _ *Observation) { s.Voted = 1 },
-		"cohort under way":   func(s *State, _ *Observation) { s.CohortSent = Cohort{Epoch: 1} },
+		"cohort under way":   func(s *State, _ *Observation) { s.CohortSent = cluster.Cohort{Epoch: 1} },
 		"setting under way":  func(s *State, _ *Observation) { s.SyncRequested = SyncSet{[]string{"node2"}, 1} },
-		"record not in step": func(s *State, _ *Observation) { s.Cohort = Cohort{Epoch: 1, Members: []string{"node2"}, K: 1} },
+		"record not in step": func(s *State, _ *Observation) { s.Cohort = cluster.Cohort{Epoch: 1, Members: []string{"node2"}, K: 1} },
 	}
 	for name, disturb := range busy {
 		s, o := calm, Observation{View: &view, Postgres: &pg}

@@ -2,20 +2,22 @@
 
 package core
 
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+
 // Claim is the progress of this supervisor in making sure that no other supervisor uses its name.
 type Claim struct {
 	Done      bool
 	Duplicate bool
 	// Rev is the revision of the record that another supervisor wrote under this name. Since is
 	// when this member first saw that record.
-	Rev   Revision
-	Since Instant
+	Rev   cluster.Revision
+	Since cluster.Instant
 }
 
 // observedClaim finds out whether this supervisor may use its name. Another supervisor uses the
 // name if it has written the member record within the last TTL. An earlier process with the same
 // state directory does not count as another supervisor.
-func (s State) observedClaim(v *View, p Policy) State {
+func (s State) observedClaim(v *cluster.View, p Policy) State {
 	m := v.Member(p.Self.Name)
 	// A record that cannot be verified is empty. It does not prove that another supervisor runs.
 	verified := m.Value.Token != "" || m.Value.Instance != ""
@@ -31,7 +33,7 @@ func (s State) observedClaim(v *View, p Policy) State {
 		s.Claim = Claim{Rev: m.Rev, Since: v.SeenAt}
 	case m.Rev != s.Claim.Rev:
 		s.Claim.Duplicate = true
-	case v.SeenAt.Sub(s.Claim.Since) >= p.TTL.longerByDrift(p.DriftPPM):
+	case v.SeenAt.Sub(s.Claim.Since) >= p.TTL.LongerByDrift(p.DriftPPM):
 		// The silent record stays until this member overwrites it. Only a new record under this
 		// name would prove that another supervisor is alive.
 		s.Claim.Done = true

@@ -5,55 +5,37 @@ package core
 import (
 	"cmp"
 	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
-// Memory is what a member remembers about the cluster on its own disk. The DCS may lose the
-// cluster's records: somebody deletes them, or etcd is rebuilt empty or restored from a backup. The
-// members then tell each other what they remember. The cluster continues with an epoch later than
-// any that a member has seen.
-type Memory struct {
-	// Epoch is the greatest epoch seen. Timeline is the greatest timeline number that any epoch has
-	// reserved or any member has ever had.
-	Epoch    Epoch    `json:"epoch,omitempty"`
-	Timeline Timeline `json:"timeline,omitempty"`
-	// SystemID is the database system of the cluster; 0 when it had none yet.
-	SystemID uint64 `json:"system_identifier,omitempty,string"`
-	// Members are the members that had data in that epoch, sorted.
-	Members []string `json:"members,omitempty"`
-	// Paused says that the cluster was paused.
-	Paused bool `json:"paused,omitempty"`
-	// Voted is the epoch in which this member has voted and whose outcome it does not know. It is
-	// set in member records only.
-	Voted Epoch `json:"voted,omitempty"`
-}
-
-func sameMemory(a, b Memory) bool {
+func sameMemory(a, b cluster.Memory) bool {
 	return a.Epoch == b.Epoch && a.Timeline == b.Timeline && a.SystemID == b.SystemID &&
 		a.Paused == b.Paused && a.Voted == b.Voted && slices.Equal(a.Members, b.Members)
 }
 
 // lastEpoch returns the greatest epoch that this member remembers.
-func (s State) lastEpoch() Epoch {
+func (s State) lastEpoch() cluster.Epoch {
 	return max(s.Memory.Epoch, s.WalEpoch, s.Voted, s.Hold.Epoch)
 }
 
 // forgottenBy reports whether the DCS has lost records that this member certainly saw there. Epochs
 // never go back in the same DCS. A view that is older than this member's last write proves nothing.
-func (s State) forgottenBy(v *View) bool {
+func (s State) forgottenBy(v *cluster.View) bool {
 	if v == nil || v.Revision < s.LastCommit {
 		return false
 	}
-	return v.Epoch.Value.Epoch < s.lastEpoch() || s.restoredFromBackup(v.Leader.Value) || v.lacksRecord()
+	return v.Epoch.Value.Epoch < s.lastEpoch() || s.restoredFromBackup(v.Leader.Value) || lacksRecord(v)
 }
 
 // lacksRecord reports whether somebody has deleted a record that every takeover writes.
-func (v *View) lacksRecord() bool {
+func lacksRecord(v *cluster.View) bool {
 	return v.Epoch.Exists() && (!v.Leader.Exists() || !v.Cohort.Exists())
 }
 
 // restoredFromBackup reports whether the leader record in the DCS is an older one of this member's
 // own leadership. Then the DCS was restored from a backup.
-func (s State) restoredFromBackup(l Leader) bool {
+func (s State) restoredFromBackup(l cluster.Leader) bool {
 	h := s.Hold
 	if h.Epoch == 0 || l.Epoch != h.Epoch || l.Renewal >= h.Record.Renewal {
 		return false
@@ -63,7 +45,7 @@ func (s State) restoredFromBackup(l Leader) bool {
 
 // observedEra forgets the revisions that this member knows when the DCS went back to older ones. It
 // also recognizes that the DCS went back while this supervisor was not running.
-func (s State) observedEra(v *View) State {
+func (s State) observedEra(v *cluster.View) State {
 	// If a renewal succeeds before the first view arrives, the DCS has not gone back: the renewal
 	// compares revisions that the former process stored. The view may be older than the renewal.
 	first := s.LeaderSeen.At == 0 && s.LastCommit == 0
@@ -91,7 +73,7 @@ func (s State) observedMemory(o Observation) State {
 			members = append(members, m.Value.Name)
 		}
 	}
-	s.Memory = Memory{
+	s.Memory = cluster.Memory{
 		Epoch:    v.Epoch.Value.Epoch,
 		Timeline: max(s.Memory.Timeline, v.Epoch.Value.Timeline, usedTimeline(o)),
 		SystemID: v.Identity.Value.SystemID, Members: withNames(members), Paused: v.Config.Value.Paused,
@@ -103,7 +85,7 @@ func (s State) observedMemory(o Observation) State {
 // an epoch reserved this number. But somebody may also have promoted a standby by hand. After the
 // standby is rewound, its data directory no longer shows that timeline. The WAL archive may still
 // contain it.
-func usedTimeline(o Observation) (t Timeline) {
+func usedTimeline(o Observation) (t cluster.Timeline) {
 	id := o.View.Identity.Value.SystemID
 	if id == 0 {
 		return 0
@@ -120,7 +102,7 @@ func usedTimeline(o Observation) (t Timeline) {
 }
 
 // ownMemory returns what this member publishes about the cluster's past.
-func (f *facts) ownMemory() Memory {
+func (f *facts) ownMemory() cluster.Memory {
 	m := f.s.Memory
 	m.Epoch, m.Voted = f.s.lastEpoch(), f.s.Voted
 	return m
@@ -143,7 +125,7 @@ func (f *facts) deletedLeadershipOver() bool {
 	if f.s.Hold.Epoch != 0 || f.view.Leader.Exists() || !f.view.Cohort.Exists() {
 		return false
 	}
-	return f.o.Now >= f.s.LeaderSeen.At.Add(f.p.TTL.longerByDrift(f.p.DriftPPM)) && !f.boundByPromise()
+	return f.o.Now >= f.s.LeaderSeen.At.Add(f.p.TTL.LongerByDrift(f.p.DriftPPM)) && !f.boundByPromise()
 }
 
 // wasPaused reports whether the cluster was paused when the DCS lost its records, and was neither
@@ -153,7 +135,7 @@ func (f *facts) wasPaused() bool {
 }
 
 // greatestEpoch is the greatest epoch that the DCS or any member knows of.
-func (f *facts) greatestEpoch() Epoch {
+func (f *facts) greatestEpoch() cluster.Epoch {
 	e := max(f.view.Epoch.Value.Epoch, f.s.lastEpoch())
 	for _, m := range f.view.Members {
 		e = max(e, m.Value.Memory.Epoch)
@@ -162,7 +144,7 @@ func (f *facts) greatestEpoch() Epoch {
 }
 
 // greatestTimeline returns the greatest timeline number that the DCS or any member knows.
-func (f *facts) greatestTimeline() Timeline {
+func (f *facts) greatestTimeline() cluster.Timeline {
 	t := max(
 		f.view.Epoch.Value.Timeline,
 		f.pg.Timeline,
@@ -198,7 +180,7 @@ func (f *facts) noOtherLeaderPossible() bool {
 
 // confirmedBy reports whether enough members of a cohort have confirmed that they did not vote
 // against this leader. Only confirmations after the loss of the records count.
-func (f *facts) confirmedBy(c Cohort) bool {
+func (f *facts) confirmedBy(c cluster.Cohort) bool {
 	n := 0
 	for _, name := range c.Members {
 		if name != f.p.Self.Name && f.confirmsNoVote(f.view.Member(name)) {
@@ -209,7 +191,7 @@ func (f *facts) confirmedBy(c Cohort) bool {
 }
 
 // confirmsNoVote reports whether a member says that it has not voted against this leader.
-func (f *facts) confirmsNoVote(m Versioned[Member]) bool {
+func (f *facts) confirmsNoVote(m cluster.Versioned[cluster.Member]) bool {
 	memory := m.Value.Memory
 	return m.Exists() && memory.Epoch <= f.s.Hold.Epoch && memory.Voted != f.s.Hold.Epoch
 }
@@ -229,7 +211,7 @@ func (f *facts) recordsRewritten() bool {
 // false if one of them is a primary or has WAL that this member lacks. All disks of the cluster are
 // there then, so no acknowledged commit is missing.
 func (f *facts) allMembersBack() bool {
-	if f.s.MayLackWAL || f.pg.LSN == 0 || f.walPosition().before(f.s.MustReach) {
+	if f.s.MayLackWAL || f.pg.LSN == 0 || f.walPosition().Before(f.s.MustReach) {
 		return false
 	}
 	if f.s.LeaderlessSince == 0 {
@@ -280,7 +262,7 @@ func (f *facts) rememberedMembers() []string {
 func (f *facts) allDataRemoved() bool {
 	for _, name := range f.rememberedMembers() {
 		if m := f.view.Member(name); name != f.p.Self.Name && !f.wroteSinceLeaderLost(name) ||
-			m.Value.Status != StatusAbsent {
+			m.Value.Status != cluster.StatusAbsent {
 			return false
 		}
 	}
@@ -289,17 +271,17 @@ func (f *facts) allDataRemoved() bool {
 
 // isNoBetterStandby reports whether another member is a running standby of the same database system
 // and is no better candidate than this member.
-func (f *facts) isNoBetterStandby(m Member) bool {
-	running := m.Status == StatusRunning && m.Role == RoleStandby
+func (f *facts) isNoBetterStandby(m cluster.Member) bool {
+	running := m.Status == cluster.StatusRunning && m.Role == cluster.RoleStandby
 	if !running || m.SystemID != f.pg.SystemID || m.LSN == 0 {
 		return false
 	}
-	if f.walPosition().before(m.MustReach) {
+	if f.walPosition().Before(m.MustReach) {
 		return false
 	}
-	theirs := Position{m.Timeline, m.LSN}
+	theirs := cluster.Position{Timeline: m.Timeline, LSN: m.LSN}
 	if theirs != f.walPosition() || m.NoFailover {
-		return theirs == f.walPosition() || theirs.before(f.walPosition())
+		return theirs == f.walPosition() || theirs.Before(f.walPosition())
 	}
 	byRank := cmp.Or(cmp.Compare(f.p.Self.Priority, m.Priority), cmp.Compare(m.Name, f.p.Self.Name))
 	return pgPrimary.holds(f) || byRank > 0

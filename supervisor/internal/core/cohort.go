@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // With quorum durability, an election must not lose an acknowledged commit. Two numbers ensure
@@ -32,7 +34,7 @@ type SyncSet struct {
 }
 
 // syncSetOf returns the synchronous standbys that a cohort requires on its leader.
-func syncSetOf(c Cohort, leader string) SyncSet {
+func syncSetOf(c cluster.Cohort, leader string) SyncSet {
 	if c.K == 0 {
 		return SyncSet{}
 	}
@@ -56,7 +58,7 @@ func (s SyncSet) weakestMix(t SyncSet) SyncSet {
 // coversCohort reports whether every commit that PostgreSQL acknowledges under s is known to at
 // least one of any len(Members) - K members of the cohort. With that, an election cannot miss a
 // commit.
-func (s SyncSet) coversCohort(c Cohort) bool {
+func (s SyncSet) coversCohort(c cluster.Cohort) bool {
 	outside := 0
 	for _, n := range s.Names {
 		if !slices.Contains(c.Members, n) {
@@ -76,12 +78,12 @@ func withNames(names []string, more ...string) []string {
 	return slices.Compact(out)
 }
 
-func sameCohort(a, b Cohort) bool {
+func sameCohort(a, b cluster.Cohort) bool {
 	return a.K == b.K && slices.Equal(a.Members, b.Members) && slices.Equal(a.Candidates, b.Candidates)
 }
 
 // hasQuorumDurability reports whether the current epoch has quorum durability.
-func hasQuorumDurability(v *View) bool {
+func hasQuorumDurability(v *cluster.View) bool {
 	if v == nil || !v.Epoch.Exists() {
 		return false
 	}
@@ -91,11 +93,11 @@ func hasQuorumDurability(v *View) bool {
 
 // ownCohort returns the cohort of this member's own epoch, as last written or read. It is zero when
 // it is not known.
-func (f *facts) ownCohort() Cohort {
+func (f *facts) ownCohort() cluster.Cohort {
 	if f.s.Cohort.Epoch == f.currentEpoch() {
 		return f.s.Cohort
 	}
-	return Cohort{}
+	return cluster.Cohort{}
 }
 
 // cohortKnown reports whether this member can tell which standbys PostgreSQL has to wait for.
@@ -106,10 +108,10 @@ func (f *facts) cohortKnown() bool {
 // wantedCohort returns the cohort that this leader should have: the leader and as many fit standbys
 // as the configuration asks for. If fewer than min_sync are fit, the cohort stays as it is, and
 // commits wait. While the cluster is being dismantled, no commit waits for a standby.
-func (f *facts) wantedCohort() Cohort {
+func (f *facts) wantedCohort() cluster.Cohort {
 	now := f.ownCohort()
 	if !f.p.Quorum {
-		return Cohort{Epoch: now.Epoch, Members: []string{}, Candidates: f.wantedCandidates()}
+		return cluster.Cohort{Epoch: now.Epoch, Members: []string{}, Candidates: f.wantedCandidates()}
 	}
 	if f.view.Config.Value.Dismantling {
 		return f.cohortOfOne()
@@ -122,12 +124,12 @@ func (f *facts) wantedCohort() Cohort {
 	case k < f.p.MinSync || k == 0:
 		return f.cohortOfOne()
 	}
-	return Cohort{Epoch: now.Epoch, Members: withNames(fit, f.p.Self.Name), K: k}
+	return cluster.Cohort{Epoch: now.Epoch, Members: withNames(fit, f.p.Self.Name), K: k}
 }
 
 // cohortOfOne returns the cohort that contains this leader only. Nobody else can take over from it.
-func (f *facts) cohortOfOne() Cohort {
-	return Cohort{Epoch: f.currentEpoch(), Members: []string{f.p.Self.Name}}
+func (f *facts) cohortOfOne() cluster.Cohort {
+	return cluster.Cohort{Epoch: f.currentEpoch(), Members: []string{f.p.Self.Name}}
 }
 
 // preferredSyncStandbys returns the standbys to wait for. If the site prefers other zones, and
@@ -136,7 +138,7 @@ func (f *facts) cohortOfOne() Cohort {
 // the standbys in this zone at once, without SyncGrace.
 func (f *facts) preferredSyncStandbys() []string {
 	fit := f.eligibleSyncStandbys()
-	elsewhere := slices.DeleteFunc(f.outsideZone(f.p.Self.Tags[tagZone], fit), func(name string) bool {
+	elsewhere := slices.DeleteFunc(f.outsideZone(f.p.Self.Tags[cluster.TagZone], fit), func(name string) bool {
 		return !f.isEligibleStandby(name)
 	})
 	if !f.p.PreferOtherZone || len(elsewhere) < f.p.SyncStandbys {
@@ -148,17 +150,17 @@ func (f *facts) preferredSyncStandbys() []string {
 // outsideZone returns those of the named members that are certainly in another zone.
 func (f *facts) outsideZone(zone string, names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		theirs := f.view.Member(name).Value.Tags[tagZone]
+		theirs := f.view.Member(name).Value.Tags[cluster.TagZone]
 		return zone == "" || theirs == "" || theirs == zone
 	})
 }
 
 // belongsInCohort reports whether commits should wait for a member while it streams.
-func (f *facts) belongsInCohort(m Member) bool {
-	if !hasQuorumDurability(f.o.View) || m.NoFailover || m.hasTag("nosync") {
+func (f *facts) belongsInCohort(m cluster.Member) bool {
+	if !hasQuorumDurability(f.o.View) || m.NoFailover || m.HasTag("nosync") {
 		return false
 	}
-	zone := f.view.Member(f.leader.Holder).Value.Tags[tagZone]
+	zone := f.view.Member(f.leader.Holder).Value.Tags[cluster.TagZone]
 	elsewhere := f.outsideZone(zone, f.view.Cohort.Value.Members)
 	enoughElsewhere := f.p.PreferOtherZone && len(elsewhere) >= f.p.SyncStandbys
 	return !enoughElsewhere || slices.Contains(f.outsideZone(zone, []string{m.Name}), m.Name)
@@ -171,7 +173,7 @@ func (f *facts) eligibleSyncStandbys() []string {
 	var out []string
 	for _, m := range f.view.Members {
 		name := m.Value.Name
-		if name == f.p.Self.Name || m.Value.NoFailover || m.Value.hasTag("nosync") {
+		if name == f.p.Self.Name || m.Value.NoFailover || m.Value.HasTag("nosync") {
 			continue
 		}
 		if f.isEligibleStandby(name) || f.wasEligibleLately(m.Value) {
@@ -183,7 +185,7 @@ func (f *facts) eligibleSyncStandbys() []string {
 
 // wasEligibleLately reports whether a member of the cohort was eligible as a synchronous standby a
 // moment ago.
-func (f *facts) wasEligibleLately(m Member) bool {
+func (f *facts) wasEligibleLately(m cluster.Member) bool {
 	if m.MayLackWAL || !slices.Contains(f.ownCohort().Members, m.Name) {
 		return false
 	}
@@ -197,12 +199,12 @@ func (f *facts) isEligibleStandby(name string) bool {
 		return false
 	}
 	m := f.view.Member(name).Value
-	return !m.MayLackWAL && m.Status == StatusRunning && m.Role == RoleStandby
+	return !m.MayLackWAL && m.Status == cluster.StatusRunning && m.Role == cluster.RoleStandby
 }
 
 // lastEligibleAt returns when the member was last eligible as a synchronous standby. If it never
 // was, it returns when this leadership began.
-func (f *facts) lastEligibleAt(name string) Instant {
+func (f *facts) lastEligibleAt(name string) cluster.Instant {
 	for _, m := range f.s.Synced {
 		if m.Name == name {
 			return m.At
@@ -212,7 +214,7 @@ func (f *facts) lastEligibleAt(name string) Instant {
 }
 
 // nextCohort returns the next step of the cohort record on its way to the wanted cohort.
-func (f *facts) nextCohort() Cohort {
+func (f *facts) nextCohort() cluster.Cohort {
 	now, want := f.ownCohort(), f.wantedCohort()
 	set := syncSetOf(want, f.p.Self.Name)
 	switch {
@@ -238,9 +240,9 @@ func (f *facts) waitsForAll(set SyncSet) bool {
 
 // widenedCohort returns a cohort that requires enough ballots for the present synchronous standbys,
 // for the wanted ones, and for every mix of both.
-func (f *facts) widenedCohort(now, want Cohort) Cohort {
+func (f *facts) widenedCohort(now, want cluster.Cohort) cluster.Cohort {
 	all := withNames(withNames(now.Members, want.Members...), f.s.SyncRequested.Names...)
-	return Cohort{Epoch: now.Epoch, Members: all, K: min(now.K, want.K)}
+	return cluster.Cohort{Epoch: now.Epoch, Members: all, K: min(now.K, want.K)}
 }
 
 // sentPending reports whether a cohort record was sent whose answer is not known. It may be applied
@@ -308,7 +310,7 @@ func (f *facts) keepCohort() Plan {
 		return nil
 	}
 	next.Epoch = now.Epoch
-	write, compare := Write{KeyCohort, next}, Compare{KeyCohort, f.view.Cohort.Rev}
+	write, compare := cluster.Write{Key: cluster.KeyCohort, Record: next}, cluster.Compare{Key: cluster.KeyCohort, Rev: f.view.Cohort.Rev}
 	if len(next.Members) > 0 {
 		a := f.underLeadership(write, compare)
 		a.Commit.Purpose = CommitCohort

@@ -2,6 +2,8 @@
 
 package core
 
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+
 // The named conditions. The comments say what a condition returns when the facts are not known.
 // Conditions that could lead to two primaries then return the safe value.
 var (
@@ -79,13 +81,13 @@ var (
 	promotionFellShort = &condition{"PostgreSQL replayed less WAL than this member was elected with", func(f *facts) bool {
 		return f.pg.FellShort && f.s.Hold.Record.Elected.LSN != 0
 	}}
-	pgStopping = &condition{"PostgreSQL shuts down", func(f *facts) bool { return f.pg.Status == StatusStopping }}
+	pgStopping = &condition{"PostgreSQL shuts down", func(f *facts) bool { return f.pg.Status == cluster.StatusStopping }}
 	pgKnown    = &condition{"PostgreSQL's state known", (*facts).pgKnown}
-	pgPrimary  = &condition{"primary running", func(f *facts) bool { return f.pg.Status == StatusRunning && f.pg.Role == RolePrimary }}
+	pgPrimary  = &condition{"primary running", func(f *facts) bool { return f.pg.Status == cluster.StatusRunning && f.pg.Role == cluster.RolePrimary }}
 	// pgStandby is also true for a standby that accepts no connections. Such a standby serves no
 	// reads, but it can vote and can be promoted.
 	pgStandby = &condition{"standby running", func(f *facts) bool {
-		return isStandby(f.pg.Status, f.pg.Role) && f.pg.Closed == (f.pg.Status == StatusStarting)
+		return isStandby(f.pg.Status, f.pg.Role) && f.pg.Closed == (f.pg.Status == cluster.StatusStarting)
 	}}
 	// pgClosed is true for a server that cannot be told to follow another member while it runs.
 	pgClosed = &condition{"PostgreSQL accepts no connections", func(f *facts) bool { return f.pg.Closed }}
@@ -120,11 +122,11 @@ var (
 	pgLeftovers = &condition{"processes left after PostgreSQL ended", func(f *facts) bool {
 		return f.postgresDown() && !f.pg.Empty && f.hasLasted(f.s.LeftoversSince, f.p.ReapGrace())
 	}}
-	pgAbsent   = &condition{"no data directory", func(f *facts) bool { return f.pg.Status == StatusAbsent }}
-	pgUnusable = &condition{"data directory unusable", func(f *facts) bool { return f.pg.Status == StatusUnusable }}
+	pgAbsent   = &condition{"no data directory", func(f *facts) bool { return f.pg.Status == cluster.StatusAbsent }}
+	pgUnusable = &condition{"data directory unusable", func(f *facts) bool { return f.pg.Status == cluster.StatusUnusable }}
 	// rewindInterrupted is true for the only kind of unusable data directory that a new clone may
 	// replace without a request by an operator.
-	rewindInterrupted = &condition{"rewind interrupted", func(f *facts) bool { return f.pg.Status == StatusUnusable && f.pg.HalfRewound }}
+	rewindInterrupted = &condition{"rewind interrupted", func(f *facts) bool { return f.pg.Status == cluster.StatusUnusable && f.pg.HalfRewound }}
 	pgHung            = &condition{"PostgreSQL has not answered for a TTL", func(f *facts) bool { return f.s.HungSince != 0 && f.o.Now.Sub(f.s.HungSince) >= f.p.TTL }}
 	waitsForDisk      = &condition{"PostgreSQL waits for its disk", (*facts).waitsForDisk}
 	dataKnown         = &condition{"data belongs to this cluster", (*facts).dataKnown}
@@ -150,7 +152,7 @@ var (
 
 	// The election without ballots.
 	nofailover           = &condition{"tagged nofailover", func(f *facts) bool { return f.p.Self.NoFailover }}
-	namedByOperator      = &condition{"operator named this member", func(f *facts) bool { return f.op.Kind == Failover && f.op.To == f.p.Self.Name }}
+	namedByOperator      = &condition{"operator named this member", func(f *facts) bool { return f.op.Kind == cluster.Failover && f.op.To == f.p.Self.Name }}
 	anotherHasData       = &condition{"another member has data", (*facts).othersHaveData}
 	madeRoomForAnother   = &condition{"last leader named another successor", (*facts).madeRoomForOther}
 	hasReleasedWAL       = &condition{"all WAL of the last leader is here", (*facts).hasReleasedWAL}
@@ -172,9 +174,9 @@ var (
 	}}
 	ballotCastOrPlanned   = &condition{"this member has voted or is about to vote", (*facts).hasVoted}
 	leaderBack            = &condition{"leader is back", (*facts).leaderIsBack}
-	failoverAsked         = &condition{"operator asked for a failover", func(f *facts) bool { return f.op.Kind == Failover }}
-	switchoverAsked       = &condition{"operator asked for a switchover", func(f *facts) bool { return f.op.Kind == Switchover }}
-	lossAccepted          = &condition{"operator accepts data loss", func(f *facts) bool { return f.op.Kind == Failover && f.op.Force }}
+	failoverAsked         = &condition{"operator asked for a failover", func(f *facts) bool { return f.op.Kind == cluster.Failover }}
+	switchoverAsked       = &condition{"operator asked for a switchover", func(f *facts) bool { return f.op.Kind == cluster.Switchover }}
+	lossAccepted          = &condition{"operator accepts data loss", func(f *facts) bool { return f.op.Kind == cluster.Failover && f.op.Force }}
 	hasVote               = &condition{"this member has a vote", (*facts).hasVote}
 	boundByPromise        = &condition{"this member promised not to vote", (*facts).boundByPromise}
 	detachedForGood       = &condition{"PostgreSQL detached", (*facts).isDetached}
@@ -271,7 +273,7 @@ func (f *facts) openOverdue() bool {
 // may lack WAL, and likely if the start takes long.
 func (f *facts) recoversFromFormerLeader() bool {
 	waits := f.s.MayLackWAL || f.hasLasted(f.s.PositionUnknownSince, f.p.StreamGrace())
-	if !waits || f.pg.Status != StatusStarting || !pgKnown.holds(f) {
+	if !waits || f.pg.Status != cluster.StatusStarting || !pgKnown.holds(f) {
 		return false
 	}
 	if f.pg.Upstream == f.leader.Holder || !leaderOpen(f.s, f.o, f.p) {
@@ -288,7 +290,7 @@ func (f *facts) recoversFromFormerLeader() bool {
 // its WAL has diverged from the leader's history. It would never stream, and may never accept
 // sessions.
 func (f *facts) startsWithForkedWAL() bool {
-	startsTowardsLeader := f.pg.Status == StatusStarting && !f.pg.Closed && f.pg.Upstream == f.leader.Holder
+	startsTowardsLeader := f.pg.Status == cluster.StatusStarting && !f.pg.Closed && f.pg.Upstream == f.leader.Holder
 	if !startsTowardsLeader || !pgKnown.holds(f) {
 		return false
 	}
@@ -297,7 +299,7 @@ func (f *facts) startsWithForkedWAL() bool {
 
 // postgresDown reports whether the plugin has proven that PostgreSQL does not run.
 func (f *facts) postgresDown() bool {
-	return f.pg.Status == StatusStopped || f.pg.Status == StatusCrashed
+	return f.pg.Status == cluster.StatusStopped || f.pg.Status == cluster.StatusCrashed
 }
 
 // cloneDue reports whether PostgreSQL has ended completely and only a fresh copy makes its data

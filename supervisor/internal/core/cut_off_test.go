@@ -5,6 +5,7 @@ package core_test
 import (
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -18,7 +19,7 @@ func TestCutOff(t *testing.T) {
 			for _, n := range w.nodes {
 				n.policy.Routers = true
 			}
-			w.run(20*Second, w.healthy)
+			w.run(20*cluster.Second, w.healthy)
 			leader := w.node(w.primary())
 			if told := leader.state.Routed; told == nil || told.CutOff {
 				t.Fatalf("told the routers of a leader that is well: %+v", told)
@@ -32,7 +33,7 @@ func TestCutOff(t *testing.T) {
 					n.frozen = n != leader
 				}
 			}
-			w.run(2*Second, func() bool { return leader.state.Routed.CutOff })
+			w.run(2*cluster.Second, func() bool { return leader.state.Routed.CutOff })
 			if got := leader.state.Routed.CutOff; got != want {
 				t.Errorf("cut off %t, want %t", got, want)
 			}
@@ -47,7 +48,7 @@ func TestPrimaryBlocked(t *testing.T) {
 	for _, n := range w.nodes {
 		n.policy.Routers = true
 	}
-	w.run(20*Second, w.healthy)
+	w.run(20*cluster.Second, w.healthy)
 	a, b, c := w.node("a"), w.node("b"), w.node("c")
 	for _, step := range []struct {
 		name string
@@ -60,7 +61,7 @@ func TestPrimaryBlocked(t *testing.T) {
 		{"overload of a", func() { a.defects = defects{overloaded: true, walled: true} }, false},
 	} {
 		step.play()
-		w.run(10*Second, nil)
+		w.run(10*cluster.Second, nil)
 		if w.primary() != "a" || b.state.Routed.PrimaryBlocked != step.want || c.state.Routed.PrimaryBlocked {
 			t.Errorf("%s: %q leads, b has the routes %+v, c has %+v", step.name, w.primary(), b.state.Routed, c.state.Routed)
 		}

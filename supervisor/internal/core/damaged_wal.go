@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // The position with which a member votes is a claim. A damaged disk can make it wrong in two ways:
 //
@@ -16,21 +20,17 @@ import "slices"
 //     (awaitsOtherBallots). If a member with more WAL still comes too late, it keeps its data
 //     (mayHoldOnlyCopy).
 
-// lacks reports whether WAL that ends at p lacks some of the WAL up to q. A standby reports a new
-// timeline before it has a record of it, and its files do not show such a timeline.
-func (p Position) lacks(q Position) bool { return p.before(q) && p.LSN < q.LSN }
-
 // observedReach notices that the local WAL ends earlier than it did, although nobody has rewound or
 // replaced the data.
 func (s State) observedReach(o Observation) State {
 	pg := o.Postgres
 	if s.MayLackWAL || pg == nil || pg.SystemID != s.SystemID {
-		s.Reached = Position{}
+		s.Reached = cluster.Position{}
 		return s
 	}
-	switch now := (Position{pg.Timeline, pg.LSN}); {
+	switch now := (cluster.Position{Timeline: pg.Timeline, LSN: pg.LSN}); {
 	case now.LSN == 0 || pg.FellShort:
-	case now.lacks(s.Reached):
+	case now.Lacks(s.Reached):
 		s.MustReach = furthestPosition(s.MustReach, s.Reached)
 	default:
 		s.Reached = now
@@ -39,11 +39,11 @@ func (s State) observedReach(o Observation) State {
 }
 
 // isWitness reports whether PostgreSQL cannot replay all WAL that this member has held.
-func (f *facts) isWitness() bool { return f.pg.FellShort || f.walPosition().lacks(f.s.Held) }
+func (f *facts) isWitness() bool { return f.pg.FellShort || f.walPosition().Lacks(f.s.Held) }
 
 // ballotPosition returns the end of all WAL that this member may have acknowledged. It is never on
 // a timeline that PostgreSQL began too early, because such a ballot would beat all others.
-func (f *facts) ballotPosition() Position {
+func (f *facts) ballotPosition() cluster.Position {
 	if f.isWitness() {
 		return f.s.Held
 	}
@@ -52,17 +52,17 @@ func (f *facts) ballotPosition() Position {
 
 // isOlderCopy reports whether this member once had WAL whose end it does not know any more.
 func (f *facts) isOlderCopy() bool {
-	return furthestPosition(f.walPosition(), f.s.Held).before(f.s.MustReach)
+	return furthestPosition(f.walPosition(), f.s.Held).Before(f.s.MustReach)
 }
 
 // electedWith returns the position that PostgreSQL must confirm if this member takes over now. It
 // is zero if PostgreSQL is open already, and if a loss is accepted. A witness takes over only when
 // an operator forces it, or with asynchronous durability.
-func (f *facts) electedWith() Position {
+func (f *facts) electedWith() cluster.Position {
 	forced := namedByOperator.holds(f) && lossAccepted.holds(f)
 	unchecked := forced || f.isWitness()
 	if unchecked || f.pg.LSN == 0 || pgPrimary.holds(f) {
-		return Position{}
+		return cluster.Position{}
 	}
 	return f.walPosition()
 }
@@ -70,8 +70,8 @@ func (f *facts) electedWith() Position {
 // hasShutDownCleanly reports whether the primary of this epoch wrote a shutdown checkpoint, which
 // is the last record of its WAL. After a crash, only the files say where the WAL ends.
 func (f *facts) hasShutDownCleanly() bool {
-	stopped := f.pg.Status == StatusStopped && f.pg.Role == RolePrimary && f.pg.LSN != 0
-	return stopped && f.hasOpened() && !f.walPosition().lacks(f.s.Reached)
+	stopped := f.pg.Status == cluster.StatusStopped && f.pg.Role == cluster.RolePrimary && f.pg.LSN != 0
+	return stopped && f.hasOpened() && !f.walPosition().Lacks(f.s.Reached)
 }
 
 // knowsEndOfWAL reports whether another member may take over without an election if it has the WAL
@@ -80,7 +80,7 @@ func (f *facts) knowsEndOfWAL() bool {
 	if f.p.Quorum || hasQuorumDurability(f.o.View) {
 		return f.hasShutDownCleanly()
 	}
-	return f.pg.LSN != 0 && !f.isWitness() && !f.walPosition().lacks(f.s.Reached)
+	return f.pg.LSN != 0 && !f.isWitness() && !f.walPosition().Lacks(f.s.Reached)
 }
 
 // awaitsOtherBallots reports whether this member should wait for a live member although it has
@@ -92,7 +92,7 @@ func (f *facts) awaitsOtherBallots() bool {
 		return false
 	}
 	return slices.ContainsFunc(c.Members, func(name string) bool {
-		isCounted := slices.ContainsFunc(counted, func(b Versioned[Ballot]) bool { return b.Value.Name == name })
+		isCounted := slices.ContainsFunc(counted, func(b cluster.Versioned[cluster.Ballot]) bool { return b.Value.Name == name })
 		return !isCounted && f.mayLeadWithMoreWAL(name)
 	})
 }
@@ -100,7 +100,7 @@ func (f *facts) awaitsOtherBallots() bool {
 // needsBallotsFromFiles reports whether too few voters know their position from streaming.
 func (f *facts) needsBallotsFromFiles() bool {
 	c := f.view.Cohort.Value
-	streamed := slices.DeleteFunc(f.ballotsNoBetter(), func(b Versioned[Ballot]) bool { return b.Value.FromFiles })
+	streamed := slices.DeleteFunc(f.ballotsNoBetter(), func(b cluster.Versioned[cluster.Ballot]) bool { return b.Value.FromFiles })
 	return len(streamed) < len(c.Members)-c.K
 }
 
@@ -118,11 +118,11 @@ func (f *facts) trustsOneDisk() bool {
 // member has.
 func (f *facts) mayLeadWithMoreWAL(name string) bool {
 	m, b := f.view.Member(name).Value, f.view.Ballot(name).Value
-	mayHaveMore := m.LSN == 0 || f.walPosition().before(Position{m.Timeline, m.LSN})
+	mayHaveMore := m.LSN == 0 || f.walPosition().Before(cluster.Position{Timeline: m.Timeline, LSN: m.LSN})
 	switch {
 	case !f.memberAlive(name) || m.MayLackWAL || m.Witness:
 		return false
-	case m.NoFailover || m.Status == StatusAbsent || m.Status == StatusUnusable:
+	case m.NoFailover || m.Status == cluster.StatusAbsent || m.Status == cluster.StatusUnusable:
 		return false
 	case name == f.leader.Holder && f.hasWALOfFailedPromotion():
 		return false
@@ -142,8 +142,8 @@ func (f *facts) mayLeadWithMoreWAL(name string) bool {
 // has the WAL that it was elected with. Waiting for that member would only elect it again.
 func (f *facts) hasWALOfFailedPromotion() bool {
 	l := f.leader
-	neverOpened := l.Released && l.Cause == CauseGaveUp
-	return neverOpened && l.Elected.LSN != 0 && !f.walPosition().lacks(l.Elected)
+	neverOpened := l.Released && l.Cause == cluster.CauseGaveUp
+	return neverOpened && l.Elected.LSN != 0 && !f.walPosition().Lacks(l.Elected)
 }
 
 // hasWholeTimeline reports whether the member that wrote this member's timeline has said that it
@@ -153,7 +153,7 @@ func (f *facts) hasWholeTimeline() bool {
 		return f.leader.Clean
 	}
 	writer := f.historyOf(f.pg.Timeline).Leader
-	return f.electedByBallots() && slices.ContainsFunc(f.ballotsNoBetter(), func(b Versioned[Ballot]) bool {
+	return f.electedByBallots() && slices.ContainsFunc(f.ballotsNoBetter(), func(b cluster.Versioned[cluster.Ballot]) bool {
 		return b.Value.Name == writer && b.Value.Timeline == f.pg.Timeline
 	})
 }
@@ -161,25 +161,25 @@ func (f *facts) hasWholeTimeline() bool {
 // mayHoldOnlyCopy reports whether this standby has received WAL that its primary did not find on
 // its own disk afterwards, and that the cluster went on without. This WAL may be acknowledged.
 func (f *facts) mayHoldOnlyCopy() bool {
-	if !hasQuorumDurability(f.o.View) || f.s.MayLackWAL || f.pg.Role != RoleStandby {
+	if !hasQuorumDurability(f.o.View) || f.s.MayLackWAL || f.pg.Role != cluster.RoleStandby {
 		return false
 	}
 	wroteIt := f.historyOf(f.pg.Timeline).Leader == f.p.Self.Name
-	return !wroteIt && slices.ContainsFunc(f.view.History, func(h Versioned[History]) bool {
+	return !wroteIt && slices.ContainsFunc(f.view.History, func(h cluster.Versioned[cluster.History]) bool {
 		return h.Value.WholeParent && h.Value.Parent == f.pg.Timeline && mayHaveCommitAfter(h.Value.SwitchLSN, f.pg.LSN)
 	})
 }
 
 // mayHaveCommitAfter reports whether WAL that ends at end may have a commit after the fork. The last
 // eight bytes of a page hold no record, and old bytes there can look like the beginning of one.
-func mayHaveCommitAfter(fork, end LSN) bool {
+func mayHaveCommitAfter(fork, end cluster.LSN) bool {
 	const pageSize, alignment = 8192, 8
 	return end > fork && (end%pageSize != 0 || end-fork > alignment)
 }
 
 // namesakeToSay returns Leader.Namesake for the next write of the leader record. The value of the
 // former leader stays until the history has it.
-func (f *facts) namesakeToSay() LSN {
+func (f *facts) namesakeToSay() cluster.LSN {
 	if !f.historyRecorded() || !pgPrimary.holds(f) {
 		return f.s.Hold.Record.Namesake
 	}

@@ -2,11 +2,15 @@
 
 package core
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 func TestMayHaveCommitAfter(t *testing.T) {
 	for _, c := range []struct {
-		fork, end LSN
+		fork, end cluster.LSN
 		want      bool
 	}{
 		{8000, 8000, false},

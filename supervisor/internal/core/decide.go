@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // Decide returns what to remember, what to do now, and why. It gives an answer for every input, and
 // always the same answer for the same input. The caller stores the durable part of the state before
@@ -40,7 +44,7 @@ func (s State) recordIntent(plan Plan, r rule, f *facts) State {
 			s.Writable, s.Promoted, s.PromotedPID = true, a.Epoch, f.pg.PostmasterPID
 			s.Switch, s.Held = f.walPosition(), a.Elected
 			if a.Elected.LSN == 0 {
-				s.Reached = Position{} // a loss is accepted
+				s.Reached = cluster.Position{} // a loss is accepted
 			}
 		case ActRewind:
 			s.LackedNothing = s.LackedNothing || !s.MayLackWAL
@@ -91,7 +95,7 @@ func (s State) recordEndIntent(f *facts) State {
 }
 
 // recordLeaderIntent records that this member is about to take over, or to give up its leadership.
-func (s State) recordLeaderIntent(l Leader, r rule, f *facts) State {
+func (s State) recordLeaderIntent(l cluster.Leader, r rule, f *facts) State {
 	switch {
 	case l.Released:
 		s.GivenUp = l.Epoch
@@ -112,12 +116,12 @@ func (s State) recordCommitIntent(c *Commit) State {
 	}
 	for _, w := range c.Writes {
 		switch r := w.Record.(type) {
-		case Ballot:
+		case cluster.Ballot:
 			if !r.Withdrawn {
-				s.Voted, s.VotedRev = r.Epoch, c.comparedRevision(KeyBallot(r.Name))
-				s.Held = Position{r.Timeline, r.LSN}
+				s.Voted, s.VotedRev = r.Epoch, c.comparedRevision(cluster.KeyBallot(r.Name))
+				s.Held = cluster.Position{Timeline: r.Timeline, LSN: r.LSN}
 			}
-		case Member:
+		case cluster.Member:
 			s.Beat = r.Beat
 		}
 	}
@@ -128,7 +132,7 @@ func (s State) recordCommitIntent(c *Commit) State {
 func (s State) recordPromise(p Promise, f *facts) State {
 	s.Answered = Answered{p.Epoch, p.SentAt}
 	received := max(f.o.Now, f.lastHeartbeat().At) // the heartbeat may have arrived during this tick
-	until := received.Add(p.For.longerByDrift(f.p.DriftPPM))
+	until := received.Add(p.For.LongerByDrift(f.p.DriftPPM))
 	if s.Promised.Epoch == p.Epoch {
 		until = max(until, s.Promised.Until)
 	}
@@ -173,9 +177,9 @@ func WithoutUnstoredEffects(plan Plan, o Observation) Plan {
 
 // Reason explains a decision: the rule and the conditions that led to it.
 type Reason struct {
-	Rule     RuleID `json:"rule"`
-	Section  string `json:"section"`
-	Sentence string `json:"sentence"`
+	Rule     cluster.RuleID `json:"rule"`
+	Section  string         `json:"section"`
+	Sentence string         `json:"sentence"`
 	// Conditions are the conditions that were checked until the rule matched, in order, with their
 	// values.
 	Conditions []ConditionValue `json:"conditions"`
@@ -223,7 +227,7 @@ func LeaderSuspected(s State, o Observation, p Policy) bool {
 }
 
 // StaleMembers returns the names of the members whose records have not changed for a member TTL.
-func StaleMembers(s State, now Instant, p Policy) []string {
+func StaleMembers(s State, now cluster.Instant, p Policy) []string {
 	var out []string
 	for _, m := range s.Members {
 		if now.Sub(m.At) >= p.MemberTTL() {

@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // facts contains what the rules look at: the state, the observation, the policy, and a few values
 // that many conditions need. It is computed once per decision and never changes.
@@ -11,12 +15,12 @@ type facts struct {
 	o Observation
 	p Policy
 
-	view   View     // zero before the first read
-	pg     Postgres // zero before the first report
-	leader Leader   // copied from view
+	view   cluster.View   // zero before the first read
+	pg     Postgres       // zero before the first report
+	leader cluster.Leader // copied from view
 	// op is the pending handover, and reinit is the pending reinit of this member. They are zero if
 	// none is pending.
-	op, reinit Operation
+	op, reinit cluster.Operation
 }
 
 // gatherFacts returns the facts. The function is short so that the compiler inlines it. Then a
@@ -33,7 +37,7 @@ func (f *facts) readObservation() {
 	if f.o.View != nil {
 		f.view = *f.o.View
 		f.leader = f.view.Leader.Value
-		if op := f.view.Operation.Value; op.State == Pending && op.Kind != Reinit {
+		if op := f.view.Operation.Value; op.State == cluster.Pending && op.Kind != cluster.Reinit {
 			f.op = op
 		}
 		f.reinit = f.view.PendingReinit(f.p.Self.Name)
@@ -46,7 +50,7 @@ func (f *facts) readObservation() {
 // currentEpoch returns the epoch to act under. It is the epoch of this member's own leadership, or
 // else the one in the DCS. If the DCS is not readable or has lost the epoch, it is the last epoch
 // that this member remembers.
-func (f *facts) currentEpoch() Epoch {
+func (f *facts) currentEpoch() cluster.Epoch {
 	if f.s.Hold.Epoch != 0 {
 		return f.s.Hold.Epoch
 	}
@@ -64,7 +68,7 @@ func (f *facts) holdsLeadership() bool {
 }
 
 // fenceAt returns the instant at which a primary is killed if the leadership is not renewed.
-func (f *facts) fenceAt() Instant { return f.s.Hold.Deadline.Add(-f.p.FenceMargin()) }
+func (f *facts) fenceAt() cluster.Instant { return f.s.Hold.Deadline.Add(-f.p.FenceMargin()) }
 
 // leaderAsSource returns the leader as a source of WAL.
 func (f *facts) leaderAsSource() *Peer {
@@ -72,7 +76,7 @@ func (f *facts) leaderAsSource() *Peer {
 }
 
 // asSource returns a member as a source of WAL or of a copy.
-func (f *facts) asSource(m Member) *Peer {
+func (f *facts) asSource(m cluster.Member) *Peer {
 	return &Peer{Name: m.Name, Host: m.Host, Port: m.Port, StreamOnly: hasQuorumDurability(f.o.View)}
 }
 
@@ -98,7 +102,7 @@ func (f *facts) senderTo(name string) Sender {
 
 // hasLasted reports whether something that began at since has lasted for d. It returns false if
 // since is 0.
-func (f *facts) hasLasted(since Instant, d Span) bool {
+func (f *facts) hasLasted(since cluster.Instant, d cluster.Span) bool {
 	return since != 0 && f.o.Now.Sub(since) >= d
 }
 

@@ -5,6 +5,8 @@ package core
 import (
 	"fmt"
 	"strings"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // A leader that cannot serve asks for an ordinary switchover, which waits for the successor. Two rules
@@ -17,18 +19,18 @@ import (
 const (
 	// selfTestPatience is how long a leader with a defect waits for new self-tests of the other
 	// members. Members with an earlier release report none.
-	selfTestPatience = 5 * Second
+	selfTestPatience = 5 * cluster.Second
 	// ObjectionPatience is how long a switchover waits for self-tests to withdraw their objection.
-	ObjectionPatience = 3 * Second
+	ObjectionPatience = 3 * cluster.Second
 	// remedyPause is how long a member must be free of defects before a remedy is repeated.
-	remedyPause = 60 * Second
+	remedyPause = 60 * cluster.Second
 	// remedyPrefix begins the ID of each operation that a leader requests because of a defect.
 	remedyPrefix = "defect-"
 )
 
 // Remedies says which remedies for a defect must not be repeated yet. Each instant is the beginning
 // of a remedyPause, or 0 if the remedy may be used.
-type Remedies struct{ Handover, Restart Instant }
+type Remedies struct{ Handover, Restart cluster.Instant }
 
 // observedDefects records since when the leader has reported a defect, and which remedies are used
 // up.
@@ -37,7 +39,7 @@ func (s State) observedDefects(o Observation, p Policy) State {
 	reported := !f.leader.Released && f.view.Member(f.leader.Holder).Value.CannotServe.Exists()
 	s.LeaderDefectSince = trueSince(reported, s.LeaderDefectSince, o.Now)
 
-	pauseBegin := func(before Instant, underWay, inVain bool) Instant {
+	pauseBegin := func(before cluster.Instant, underWay, inVain bool) cluster.Instant {
 		switch {
 		case underWay || before != 0 && inVain:
 			return o.Now
@@ -47,18 +49,18 @@ func (s State) observedDefects(o Observation, p Policy) State {
 		return before
 	}
 	last, defective := f.view.Operation.Value, f.ownDefect().Exists()
-	calledOff := last.isRemedy() && last.State == Failed && !last.Begun // the leader may try again
+	calledOff := isRemedy(last) && last.State == cluster.Failed && !last.Begun // the leader may try again
 	s.Remedies = Remedies{
-		Handover: pauseBegin(s.Remedies.Handover, f.op.isRemedy() && !f.op.isInPlace(), defective && !calledOff),
-		Restart:  pauseBegin(s.Remedies.Restart, f.op.isRemedy() && f.op.isInPlace(), defective),
+		Handover: pauseBegin(s.Remedies.Handover, isRemedy(f.op) && !f.op.IsInPlace(), defective && !calledOff),
+		Restart:  pauseBegin(s.Remedies.Restart, isRemedy(f.op) && f.op.IsInPlace(), defective),
 	}
 	return s
 }
 
-func (o Operation) isRemedy() bool { return strings.HasPrefix(o.ID, remedyPrefix) }
+func isRemedy(o cluster.Operation) bool { return strings.HasPrefix(o.ID, remedyPrefix) }
 
 // testedFor returns Member.TestedFor of this member.
-func (f *facts) testedFor() Epoch {
+func (f *facts) testedFor() cluster.Epoch {
 	if f.s.LeaderDefectSince == 0 || f.selfTest().At < f.s.LeaderDefectSince {
 		return 0
 	}
@@ -80,7 +82,7 @@ func (f *facts) servingSuccessor() string {
 	for _, c := range f.handoverCandidates() {
 		m := f.view.Member(c.name).Value
 		tested := m.TestedFor == f.leader.Epoch || f.hasLasted(f.s.LeaderDefectSince, selfTestPatience)
-		replaysSoon := m.LSN.bytesPast(m.Replayed) <= replayedSoon // otherwise the switchover would wait for it
+		replaysSoon := m.LSN.BytesPast(m.Replayed) <= replayedSoon // otherwise the switchover would wait for it
 		if f.objectionTo(c.name) == "" && tested && replaysSoon {
 			return c.name
 		}
@@ -104,7 +106,7 @@ func (f *facts) streamsUnseen(name string) bool {
 // session and a working disk.
 func (f *facts) cannotCheckpoint() bool {
 	cause := f.selfTest().Defect.Cause
-	return cause == DefectLogin || cause == DefectDisk
+	return cause == cluster.DefectLogin || cause == cluster.DefectDisk
 }
 
 func (f *facts) handOverDefect() Plan { return f.requestRemedy(f.servingSuccessor()) }
@@ -113,8 +115,8 @@ func (f *facts) restartDefect() Plan { return f.requestRemedy(f.p.Self.Name) }
 
 // requestRemedy requests a switchover that a pooler cannot call off.
 func (f *facts) requestRemedy(to string) Plan {
-	return Plan{f.rewriteOperation(Operation{
+	return Plan{f.rewriteOperation(cluster.Operation{
 		ID:   fmt.Sprintf("%s%d-%d", remedyPrefix, f.s.Hold.Epoch, f.view.Operation.Rev),
-		Kind: Switchover, From: f.p.Self.Name, To: to, Force: true, By: "pgvigil", At: f.o.Wall, State: Pending,
+		Kind: cluster.Switchover, From: f.p.Self.Name, To: to, Force: true, By: "pgvigil", At: f.o.Wall, State: cluster.Pending,
 	})}
 }

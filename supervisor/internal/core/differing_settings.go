@@ -20,7 +20,7 @@ func (f *facts) differingSettings() string {
 	}
 	var all []string
 	if f.leader.TTL != f.p.TTL {
-		all = append(all, fmt.Sprintf("ttl is %gs here and %gs at the leader", f.p.TTL.seconds(), f.leader.TTL.seconds()))
+		all = append(all, fmt.Sprintf("ttl is %gs here and %gs at the leader", f.p.TTL.Seconds(), f.leader.TTL.Seconds()))
 	}
 	// A standby that streams does so from an open primary. Such a primary has already written its
 	// cohort if it has quorum durability.
@@ -33,8 +33,6 @@ func (f *facts) differingSettings() string {
 	}
 	return "settings that must be the same on every host differ: " + strings.Join(all, "; ")
 }
-
-func (d Span) seconds() float64 { return float64(d) / float64(Second) }
 
 func durabilityName(quorum bool) string {
 	if quorum {

@@ -2,14 +2,18 @@
 
 package core
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // Ensure a member reports which of its settings differ from the leader's, and the leader reports
 // nothing.
 func TestDifferingSettings(t *testing.T) {
-	v := &View{Epoch: Versioned[EpochRecord]{EpochRecord{Epoch: 1}, 2}}
-	v.Leader = Versioned[Leader]{Leader{Holder: "b", Epoch: 1, TTL: 10 * Second}, 3}
-	pg := Postgres{Status: StatusRunning, Role: RoleStandby, Upstream: "b", Receiver: &Receiver{Status: "streaming"}}
+	v := &cluster.View{Epoch: cluster.Versioned[cluster.EpochRecord]{Value: cluster.EpochRecord{Epoch: 1}, Rev: 2}}
+	v.Leader = cluster.Versioned[cluster.Leader]{Value: cluster.Leader{Holder: "b", Epoch: 1, TTL: 10 * cluster.Second}, Rev: 3}
+	pg := Postgres{Status: cluster.StatusRunning, Role: cluster.RoleStandby, Upstream: "b", Receiver: &Receiver{Status: "streaming"}}
 	o := Observation{View: v, Postgres: &pg}
 	for _, c := range []struct {
 		name   string
@@ -17,15 +21,15 @@ func TestDifferingSettings(t *testing.T) {
 		cohort []string
 		want   string
 	}{
-		{"a", Policy{TTL: 10 * Second}, nil, ""},
-		{"a", Policy{TTL: 60 * Second}, nil, "ttl is 60s here and 10s at the leader"},
-		{"a", Policy{TTL: 10 * Second, Quorum: true}, nil, `durability is "quorum" here and "async" at the leader`},
-		{"a", Policy{TTL: 10 * Second}, []string{"a", "b"}, `durability is "async" here and "quorum" at the leader`},
-		{"a", Policy{TTL: 10 * Second, Quorum: true}, []string{"a", "b"}, ""},
-		{"b", Policy{TTL: 60 * Second}, nil, ""},
+		{"a", Policy{TTL: 10 * cluster.Second}, nil, ""},
+		{"a", Policy{TTL: 60 * cluster.Second}, nil, "ttl is 60s here and 10s at the leader"},
+		{"a", Policy{TTL: 10 * cluster.Second, Quorum: true}, nil, `durability is "quorum" here and "async" at the leader`},
+		{"a", Policy{TTL: 10 * cluster.Second}, []string{"a", "b"}, `durability is "async" here and "quorum" at the leader`},
+		{"a", Policy{TTL: 10 * cluster.Second, Quorum: true}, []string{"a", "b"}, ""},
+		{"b", Policy{TTL: 60 * cluster.Second}, nil, ""},
 	} {
 		c.policy.Self.Name = c.name
-		v.Cohort.Value = Cohort{Epoch: 1, Members: c.cohort}
+		v.Cohort.Value = cluster.Cohort{Epoch: 1, Members: c.cohort}
 		want := c.want
 		if want != "" {
 			want = "settings that must be the same on every host differ: " + want
@@ -35,7 +39,7 @@ func TestDifferingSettings(t *testing.T) {
 		}
 	}
 	pg.Receiver, v.Cohort.Value.Members = nil, nil
-	if got := DifferingSettings(State{}, o, Policy{TTL: 10 * Second, Quorum: true}); got != "" {
+	if got := DifferingSettings(State{}, o, Policy{TTL: 10 * cluster.Second, Quorum: true}); got != "" {
 		t.Errorf("told before the leader can have a cohort: %s", got)
 	}
 }

@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // An operator can dismantle a cluster: pgvigil stops managing it, and the data stay. The cluster is
 // paused from the first moment on, so no member takes over by itself, neither now nor later. Then
@@ -34,7 +38,7 @@ func DepartureDue(s State, o Observation, p Policy) Departure {
 	}
 	f := gatherFacts(s, o, p)
 	switch {
-	case f.view.anyPending().ID != "":
+	case anyPending(&f.view).ID != "":
 		return NoDeparture
 	case !dcsReachable.holds(f), !ownWritesSeen.holds(f):
 		return NoDeparture
@@ -63,18 +67,18 @@ func (f *facts) isDispensable() bool {
 }
 
 // anyPending returns a pending operation. It is zero if none is pending.
-func (v *View) anyPending() Operation {
+func anyPending(v *cluster.View) cluster.Operation {
 	for _, op := range append(v.PendingReinits(), v.Operation.Value, v.Restart.Value.Operation) {
-		if op.State == Pending {
+		if op.State == cluster.Pending {
 			return op
 		}
 	}
-	return Operation{}
+	return cluster.Operation{}
 }
 
 // BeginDismantling returns the transaction by which an operator begins to dismantle the cluster, or
 // the reason why this is not possible now.
-func BeginDismantling(s State, o Observation, p Policy) (Commit, *Refusal) {
+func BeginDismantling(s State, o Observation, p Policy) (Commit, *cluster.Refusal) {
 	f := gatherFacts(s, o, p)
 	if !dcsReachable.holds(f) {
 		return Commit{}, newRefusal("the DCS cannot be reached")
@@ -85,7 +89,7 @@ func BeginDismantling(s State, o Observation, p Policy) (Commit, *Refusal) {
 	if !f.isOpenLeader() && !leaderIsOpen.holds(f) {
 		return Commit{}, newRefusal("PostgreSQL of the leader %s does not accept writes yet: try again later", f.leader.Holder)
 	}
-	if op := f.view.anyPending(); op.ID != "" {
+	if op := anyPending(&f.view); op.ID != "" {
 		return Commit{}, newRefusal("a %s is under way: wait for the end, or run pgvigil cancel", op.Kind)
 	}
 	for _, name := range f.otherMembers() {
@@ -97,7 +101,7 @@ func BeginDismantling(s State, o Observation, p Policy) (Commit, *Refusal) {
 	}
 	return Commit{
 		Purpose:  CommitRecord,
-		Compares: []Compare{{KeyConfig, f.view.Config.Rev}},
-		Writes:   []Write{{KeyConfig, Config{Paused: true, Dismantling: true}}},
+		Compares: []cluster.Compare{{Key: cluster.KeyConfig, Rev: f.view.Config.Rev}},
+		Writes:   []cluster.Write{{Key: cluster.KeyConfig, Record: cluster.Config{Paused: true, Dismantling: true}}},
 	}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -38,7 +39,7 @@ func (w *world) depart() (left []string) {
 			for _, write := range RemoveMember(w.view(), n.name).Writes {
 				w.dcs.rev++
 				if delete(w.dcs.keys, write.Key); write.Record != nil {
-					w.dcs.apply([]Write{write})
+					w.dcs.apply([]cluster.Write{write})
 				}
 			}
 		}
@@ -70,7 +71,7 @@ func TestDismantle(t *testing.T) {
 			w.dcs.apply(commit.Writes)
 			w.tellStory(t, c.during)
 			var left []string
-			w.run(30*Second, func() bool {
+			w.run(30*cluster.Second, func() bool {
 				w.write()
 				left = append(left, w.depart()...)
 				return len(left) == 3
@@ -78,7 +79,7 @@ func TestDismantle(t *testing.T) {
 			if len(left) != 3 || left[2] != "a" {
 				t.Fatalf("%v have left; %s", left, w.out.String())
 			}
-			w.run(20*Second, nil)
+			w.run(20*cluster.Second, nil)
 			if !a.pg.Running || !a.pg.Primary || a.pg.SyncNames != "" || a.armed != 0 {
 				t.Errorf("the last primary: %+v, deadman %d", a.pg, a.armed)
 			}

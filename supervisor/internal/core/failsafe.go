@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // With asynchronous durability, another member may take over as soon as the leadership has expired.
 // So a leader that cannot reach the DCS ends its PostgreSQL before that. With Policy.Failsafe it
@@ -18,7 +22,7 @@ import "slices"
 // promisesNeeded returns how many promises prevent an election, and the members that can give them.
 // With quorum durability, too few members are left for an election after K promises. Otherwise all
 // candidates must promise. It returns 0 if promises cannot prevent an election.
-func (c Cohort) promisesNeeded(leader string) (from []string, n int) {
+func promisesNeeded(c cluster.Cohort, leader string) (from []string, n int) {
 	if len(c.Members) > 0 {
 		return c.Members, c.K
 	}

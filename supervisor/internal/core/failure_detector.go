@@ -2,6 +2,8 @@
 
 package core
 
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+
 // A leader is suspected when both its PostgreSQL and its supervisor show signs of death. PostgreSQL
 // must neither deliver WAL nor answer. The supervisor must be silent, or say that its PostgreSQL is
 // gone or that nobody answers it. A leader whose supervisor has ended permanently is suspected even
@@ -26,7 +28,7 @@ func (f *facts) lastHeartbeat() Heard {
 // supervisorSilence returns since which time the leader's supervisor has been silent, and how long
 // it may be silent. A heartbeat or a renewal in the DCS ends the silence. If heartbeats never
 // arrived, only renewals count.
-func (f *facts) supervisorSilence() (since Instant, patience Span) {
+func (f *facts) supervisorSilence() (since cluster.Instant, patience cluster.Span) {
 	h := f.lastHeartbeat()
 	if h.At == 0 {
 		return f.s.LeaderSeen.At, max(f.p.TTL, f.leader.TTL)
@@ -35,7 +37,7 @@ func (f *facts) supervisorSilence() (since Instant, patience Span) {
 }
 
 // allowedSilence returns how long the processes of the leader may be silent.
-func (f *facts) allowedSilence() Span {
+func (f *facts) allowedSilence() cluster.Span {
 	pr := f.o.Probe
 	if pr.Name == f.leader.Holder && pr.HostAnsweredAt != 0 && f.o.Now.Sub(pr.HostAnsweredAt) < f.p.ProbeGrace() {
 		return f.p.SuspectBusyAfter()
@@ -67,7 +69,7 @@ func (f *facts) leaderDelivers() bool {
 
 // probeUnansweredFor returns how long the leader's PostgreSQL has not answered the probes of this
 // member. It returns 0 if this member does not probe it.
-func (f *facts) probeUnansweredFor() Span {
+func (f *facts) probeUnansweredFor() cluster.Span {
 	pr := f.o.Probe
 	if pr.Name != f.leader.Holder || pr.Since == 0 {
 		return 0
@@ -102,7 +104,7 @@ func (f *facts) leaderSuspected() bool {
 	if !hasQuorumDurability(f.o.View) || !f.anotherHoldsRecord() {
 		return false
 	}
-	if clusterPaused.holds(f) && f.op.Kind != Failover {
+	if clusterPaused.holds(f) && f.op.Kind != cluster.Failover {
 		return false
 	}
 	if leaderHostRestarted(f.o.View) || f.supervisorIsGone() || f.mustBeReplaced() {
@@ -142,7 +144,7 @@ func (f *facts) anotherHoldsRecord() bool {
 // leaderIsBack reports whether a leader works again after this member has voted against it. Both
 // its supervisor and its PostgreSQL must respond, and its disk must work.
 func (f *facts) leaderIsBack() bool {
-	if !f.view.Leader.Exists() || f.leader.Released || f.o.Now.Sub(f.s.VotedAt) < Second {
+	if !f.view.Leader.Exists() || f.leader.Released || f.o.Now.Sub(f.s.VotedAt) < cluster.Second {
 		return false
 	}
 	return f.supervisorSpeaks() && f.postgresAnswers() && !f.mustBeReplaced()

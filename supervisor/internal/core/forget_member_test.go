@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -41,7 +42,7 @@ func TestForgetMember(t *testing.T) {
 			}
 			withdrawn := false
 			for _, write := range commit.Writes {
-				if b, ok := write.Record.(Ballot); ok && b.Withdrawn && write.Key == KeyBallot(c.member) {
+				if b, ok := write.Record.(cluster.Ballot); ok && b.Withdrawn && write.Key == cluster.KeyBallot(c.member) {
 					withdrawn = true
 					continue
 				}
@@ -54,7 +55,7 @@ func TestForgetMember(t *testing.T) {
 				t.Error("the ballot is not withdrawn")
 			}
 			w.dcs.rev++
-			w.run(10*Second, nil)
+			w.run(10*cluster.Second, nil)
 			if got := n.o.View.Member(c.member); got.Exists() {
 				t.Errorf("%v is there again", got.Value)
 			}

@@ -2,6 +2,8 @@
 
 package core
 
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+
 // A fork is where this member's WAL and the leader's history part. Two functions answer two
 // questions, and each returns false if the answer is not known:
 //
@@ -16,7 +18,7 @@ package core
 func (f *facts) walPastFork() bool { return f.isPastFork(f.walPosition()) }
 
 // isPastFork reports whether WAL that ends at p goes past the fork.
-func (f *facts) isPastFork(p Position) bool {
+func (f *facts) isPastFork(p cluster.Position) bool {
 	for tl := f.leaderTimeline(); tl > p.Timeline; {
 		h := f.historyOf(tl)
 		switch {
@@ -32,7 +34,7 @@ func (f *facts) isPastFork(p Position) bool {
 
 // leaderTimeline returns the timeline on which the leader writes. Before the leader has opened, it
 // returns the timeline that it had when it was elected. It returns 0 when neither is known.
-func (f *facts) leaderTimeline() Timeline {
+func (f *facts) leaderTimeline() cluster.Timeline {
 	for _, h := range f.view.History {
 		if h.Value.Epoch == f.leader.Epoch {
 			return h.Value.Timeline
@@ -43,13 +45,13 @@ func (f *facts) leaderTimeline() Timeline {
 
 // historyOf returns the history record of the epoch that wrote on a timeline. It is zero when there
 // is none.
-func (f *facts) historyOf(tl Timeline) History {
+func (f *facts) historyOf(tl cluster.Timeline) cluster.History {
 	for _, h := range f.view.History {
 		if h.Value.Timeline == tl {
 			return h.Value
 		}
 	}
-	return History{}
+	return cluster.History{}
 }
 
 // walEndsBeforeFork reports whether the WAL of this member is known to end before the fork from the
@@ -71,13 +73,13 @@ func (f *facts) walEndsBeforeFork() bool {
 	if f.leader.Epoch != e.Epoch || f.leader.Timeline >= e.Timeline {
 		return false
 	}
-	elected := Position{f.leader.Timeline, f.leader.LSN}
-	return !elected.before(f.walPosition()) && f.historyReachesBack(f.leader.Timeline)
+	elected := cluster.Position{Timeline: f.leader.Timeline, LSN: f.leader.LSN}
+	return !elected.Before(f.walPosition()) && f.historyReachesBack(f.leader.Timeline)
 }
 
 // historyReachesBack reports whether the history from this member's timeline to the timeline tl is
 // known and contains all WAL of this member. It returns false after the DCS has lost the history.
-func (f *facts) historyReachesBack(tl Timeline) bool {
+func (f *facts) historyReachesBack(tl cluster.Timeline) bool {
 	for tl > f.pg.Timeline {
 		h := f.historyOf(tl)
 		if h.Parent == 0 || f.pg.LSN > h.SwitchLSN {

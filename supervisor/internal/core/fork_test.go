@@ -2,33 +2,37 @@
 
 package core
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // Ensure data that diverged from the leader's history long ago is rewound, even before the leader
 // is open. A standby that starts with such data never streams. It may also accept no connections,
 // so that its position cannot be read.
 func TestForkIsKnownBeforeTheLeaderIsOpen(t *testing.T) {
-	v := &View{
+	v := &cluster.View{
 		Revision: 9,
-		SeenAt:   Instant(Second),
-		Epoch:    Versioned[EpochRecord]{EpochRecord{Epoch: 3, Timeline: 4}, 8},
+		SeenAt:   cluster.Instant(cluster.Second),
+		Epoch:    cluster.Versioned[cluster.EpochRecord]{Value: cluster.EpochRecord{Epoch: 3, Timeline: 4}, Rev: 8},
 	}
-	v.Leader = Versioned[Leader]{Leader{Holder: "b", Epoch: 3, TTL: 3 * Second, Timeline: 3, LSN: 900}, 8}
-	v.Cohort = Versioned[Cohort]{Cohort{Epoch: 3, Members: []string{"b"}, K: 0}, 8}
-	v.History = []Versioned[History]{
-		{History{Epoch: 1, Timeline: 2, Parent: 1, SwitchLSN: 10}, 2},
-		{History{Epoch: 2, Timeline: 3, Parent: 2, SwitchLSN: 500}, 5},
+	v.Leader = cluster.Versioned[cluster.Leader]{Value: cluster.Leader{Holder: "b", Epoch: 3, TTL: 3 * cluster.Second, Timeline: 3, LSN: 900}, Rev: 8}
+	v.Cohort = cluster.Versioned[cluster.Cohort]{Value: cluster.Cohort{Epoch: 3, Members: []string{"b"}, K: 0}, Rev: 8}
+	v.History = []cluster.Versioned[cluster.History]{
+		{Value: cluster.History{Epoch: 1, Timeline: 2, Parent: 1, SwitchLSN: 10}, Rev: 2},
+		{Value: cluster.History{Epoch: 2, Timeline: 3, Parent: 2, SwitchLSN: 500}, Rev: 5},
 	}
 	for _, c := range []struct {
-		timeline   Timeline
-		lsn        LSN
+		timeline   cluster.Timeline
+		lsn        cluster.LSN
 		fits, fork bool
 	}{{2, 400, true, false}, {2, 501, false, true}, {3, 900, true, false}, {3, 901, false, false}} {
-		o := Observation{Now: Instant(Second), View: v}
+		o := Observation{Now: cluster.Instant(cluster.Second), View: v}
 		o.Postgres = &Postgres{
-			At:       Instant(Second),
-			Status:   StatusStopped,
-			Role:     RoleStandby,
+			At:       cluster.Instant(cluster.Second),
+			Status:   cluster.StatusStopped,
+			Role:     cluster.RoleStandby,
 			Timeline: c.timeline,
 			LSN:      c.lsn,
 			Empty:    true,
@@ -51,31 +55,31 @@ func TestForkIsKnownBeforeTheLeaderIsOpen(t *testing.T) {
 func TestStartedPastTheFork(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		lsn  LSN
-		want RuleID
+		lsn  cluster.LSN
+		want cluster.RuleID
 	}{{"past the fork", 901, "S-007"}, {"at the fork", 900, "S-010"}} {
 		t.Run(c.name, func(t *testing.T) {
 			var s State
 			var r Reason
-			v := &View{Epoch: Versioned[EpochRecord]{EpochRecord{Epoch: 3, Timeline: 4}, 8}}
+			v := &cluster.View{Epoch: cluster.Versioned[cluster.EpochRecord]{Value: cluster.EpochRecord{Epoch: 3, Timeline: 4}, Rev: 8}}
 			o := Observation{View: v, WatchdogReady: true}
 			for i, pg := range []Postgres{
-				{Status: StatusStopped, Role: RoleStandby, Timeline: 3, LSN: c.lsn, Empty: true},
-				{Status: StatusStarting, Role: RoleStandby, Upstream: "b"},
-				{Status: StatusStarting, Role: RoleStandby, Upstream: "b"},
+				{Status: cluster.StatusStopped, Role: cluster.RoleStandby, Timeline: 3, LSN: c.lsn, Empty: true},
+				{Status: cluster.StatusStarting, Role: cluster.RoleStandby, Upstream: "b"},
+				{Status: cluster.StatusStarting, Role: cluster.RoleStandby, Upstream: "b"},
 			} {
-				o.Now = Instant(i+1) * Instant(100*Millisecond)
+				o.Now = cluster.Instant(i+1) * cluster.Instant(100*cluster.Millisecond)
 				v.SeenAt, pg.At, pg.SystemID, o.Postgres = o.Now, o.Now, 7, &pg
-				v.Leader = Versioned[Leader]{
-					Leader{Holder: "b", Epoch: 3, TTL: 3 * Second, Timeline: 3, LSN: 900},
-					Revision(9 + i),
+				v.Leader = cluster.Versioned[cluster.Leader]{
+					Value: cluster.Leader{Holder: "b", Epoch: 3, TTL: 3 * cluster.Second, Timeline: 3, LSN: 900},
+					Rev:   cluster.Revision(9 + i),
 				}
 				if i > 0 {
 					o.Job = &Job{Kind: ActStart, Epoch: 3}
-					v.Members = []Versioned[Member]{
-						{Member{Name: "b", Status: StatusRunning, Role: RolePrimary, WalEpoch: 3}, Revision(9 + i)},
+					v.Members = []cluster.Versioned[cluster.Member]{
+						{Value: cluster.Member{Name: "b", Status: cluster.StatusRunning, Role: cluster.RolePrimary, WalEpoch: 3}, Rev: cluster.Revision(9 + i)},
 					}
-					v.History = []Versioned[History]{{History{Epoch: 3, Timeline: 4, Parent: 3, SwitchLSN: 900}, 9}}
+					v.History = []cluster.Versioned[cluster.History]{{Value: cluster.History{Epoch: 3, Timeline: 4, Parent: 3, SwitchLSN: 900}, Rev: 9}}
 				}
 				s, _, r = Decide(s, o, genPolicy())
 			}

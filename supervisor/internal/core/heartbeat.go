@@ -2,14 +2,18 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // Heartbeat is what the supervisor of a leader tells the others several times a second, by
 // datagram. A heartbeat may be lost, late, repeated or out of order, so no safety rule relies on
 // it.
 type Heartbeat struct {
-	Name  string `json:"name"`
-	Epoch Epoch  `json:"epoch"`
+	Name  string        `json:"name"`
+	Epoch cluster.Epoch `json:"epoch"`
 	// Open says that PostgreSQL is open for writes in Epoch. Gone says that PostgreSQL was open and
 	// has ended.
 	Open bool `json:"open,omitempty"`
@@ -20,33 +24,33 @@ type Heartbeat struct {
 	Stalled bool `json:"stalled,omitempty"`
 	// SentAt is the instant of sending, on the sender's clock. HeartbeatToSend leaves it 0, and the
 	// loop sets it.
-	SentAt Instant `json:"sent_at"`
+	SentAt cluster.Instant `json:"sent_at"`
 	// Ask asks the receivers to promise that they will not vote in Epoch for this long. 0 asks for
 	// nothing.
-	Ask Span `json:"ask,omitempty"`
+	Ask cluster.Span `json:"ask,omitempty"`
 }
 
 // Promise answers a heartbeat that asked for one. The sender will not vote in Epoch for the span
 // For, counted from when it received the heartbeat that was sent at SentAt.
 type Promise struct {
-	From  string `json:"from"`
-	To    string `json:"to"`
-	Epoch Epoch  `json:"epoch"`
+	From  string        `json:"from"`
+	To    string        `json:"to"`
+	Epoch cluster.Epoch `json:"epoch"`
 	// SentAt is copied from the heartbeat. It is an instant on the clock of To, and earlier than
 	// the moment when the promise was given.
-	SentAt Instant `json:"sent_at"`
-	For    Span    `json:"for"`
+	SentAt cluster.Instant `json:"sent_at"`
+	For    cluster.Span    `json:"for"`
 }
 
 // Heard is the last message from another supervisor.
 type Heard struct {
 	Name string
 	// At is when Heartbeat arrived. It is 0 if no heartbeat has arrived.
-	At        Instant
+	At        cluster.Instant
 	Heartbeat Heartbeat
 	// Answered is when this process sent the last heartbeat that the other supervisor has received.
 	// It is 0 if the other supervisor has received none.
-	Answered Instant
+	Answered cluster.Instant
 	// Promise is the longest promise for the newest epoch.
 	Promise Promise
 }
@@ -57,13 +61,13 @@ type Probe struct {
 	// Name is the member that is probed. It is empty when no member is probed. Since is when the
 	// first probe was sent. AnsweredAt is when the last answer arrived, or 0.
 	Name       string
-	Since      Instant
-	AnsweredAt Instant
+	Since      cluster.Instant
+	AnsweredAt cluster.Instant
 	// HostAnsweredAt is when the kernel of the host last accepted or refused a connection, or 0.
-	HostAnsweredAt Instant
+	HostAnsweredAt cluster.Instant
 	// RefusedSince is the time since which the host has refused every connection to its
 	// supervisor's REST interface; 0 while it accepts them.
-	RefusedSince Instant
+	RefusedSince cluster.Instant
 }
 
 // HeartbeatToSend returns the heartbeat to send until the next tick. It returns false when there is
@@ -73,7 +77,7 @@ func HeartbeatToSend(s State, o Observation, p Policy) (Heartbeat, bool) {
 		return Heartbeat{}, false
 	}
 	f := gatherFacts(s, o, p)
-	_, promises := f.ownCohort().promisesNeeded(p.Self.Name)
+	_, promises := promisesNeeded(f.ownCohort(), p.Self.Name)
 	if len(f.ownCohort().Members) == 0 && promises == 0 {
 		return Heartbeat{}, false
 	}
@@ -89,8 +93,8 @@ func HeartbeatToSend(s State, o Observation, p Policy) (Heartbeat, bool) {
 
 // heartbeatsUnansweredFor returns how long ago this leader sent the last heartbeat that a member of
 // the cohort has answered. It returns 0 if no member ever answered.
-func (f *facts) heartbeatsUnansweredFor() Span {
-	var last Instant
+func (f *facts) heartbeatsUnansweredFor() cluster.Span {
+	var last cluster.Instant
 	for _, h := range f.o.Heard {
 		if slices.Contains(f.ownCohort().Members, h.Name) {
 			last = max(last, h.Answered)
@@ -151,14 +155,14 @@ func (f *facts) streamsFromLeader() bool {
 // promisedUntil returns the instant on this member's clock until which promises prevent an election
 // in cohort c. After a restart of its host, a member has forgotten how long its promise lasts, and
 // does not vote for a TTL. So a promise counts for one TTL at most.
-func promisedUntil(c Cohort, heard []Heard, ttl Span, p Policy) Instant {
-	voters, needed := c.promisesNeeded(p.Self.Name)
-	var ends []Instant
+func promisedUntil(c cluster.Cohort, heard []Heard, ttl cluster.Span, p Policy) cluster.Instant {
+	voters, needed := promisesNeeded(c, p.Self.Name)
+	var ends []cluster.Instant
 	for _, h := range heard {
 		pr := h.Promise
 		toUs := pr.From == h.Name && pr.To == p.Self.Name
 		if toUs && pr.Epoch == c.Epoch && slices.Contains(voters, h.Name) {
-			ends = append(ends, pr.SentAt.Add(min(pr.For, ttl).shorterByDrift(p.DriftPPM)))
+			ends = append(ends, pr.SentAt.Add(min(pr.For, ttl).ShorterByDrift(p.DriftPPM)))
 		}
 	}
 	slices.Sort(ends)

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -37,12 +38,12 @@ func TestPlansCutOff(t *testing.T) {
 		if what == "switchover" {
 			_ = w.perform([]string{what, "b"})
 		}
-		w.run(2*Second, nil)
+		w.run(2*cluster.Second, nil)
 		if what == "kill-host" {
 			_ = w.perform([]string{"boot", "a"})
 		}
 		w.cutPlan = nil
-		w.run(30*Second, w.healthy)
+		w.run(30*cluster.Second, w.healthy)
 		if !w.healthy() || len(w.violations) > 0 {
 			t.Fatalf("not healthy: %v\n%s", w.violations, w.out.String())
 		}

@@ -2,22 +2,26 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // A primary with quorum durability that reaches nobody cannot learn that it was replaced. It
 // acknowledges nothing, but its clients would wait for their commits until the leadership runs out.
 
 // isolationGrace is how long the commits of a primary that reaches nobody may wait. It ends after the
 // other members have begun to replace the primary.
-func (p Policy) isolationGrace() Span {
-	return max(Second, p.SuspectAfter-p.AloneAfter()+p.ProbeGrace())
+func (p Policy) isolationGrace() cluster.Span {
+	return max(cluster.Second, p.SuspectAfter-p.AloneAfter()+p.ProbeGrace())
 }
 
 // Unflushed is a position of the primary's WAL that no standby has flushed, and when the primary
 // first reported this.
 type Unflushed struct {
-	LSN   LSN
-	Since Instant
+	LSN   cluster.LSN
+	Since cluster.Instant
 }
 
 // observedUnflushed records how long WAL has waited for any standby while nobody answers the
@@ -28,7 +32,7 @@ func (s State) observedUnflushed(o Observation) State {
 		s.Unflushed = Unflushed{}
 		return s
 	}
-	flushed := func(lsn LSN) bool {
+	flushed := func(lsn cluster.LSN) bool {
 		return slices.ContainsFunc(pg.Senders, func(standby Sender) bool { return standby.Flush >= lsn })
 	}
 	switch {

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // leaderDuties returns what a leader always does: renew the leadership in time, keep the deadman
@@ -43,7 +45,7 @@ func (f *facts) renewalDue() bool {
 // ttlToSay returns the TTL for the leader record. A shorter TTL is written only after this member
 // itself counts by it and the deadman is set accordingly. As soon as the record contains the
 // shorter TTL, other members may count by it.
-func (f *facts) ttlToSay() Span {
+func (f *facts) ttlToSay() cluster.Span {
 	h := f.s.Hold
 	if f.p.TTL >= h.Record.TTL || h.Indefinite {
 		return f.p.TTL
@@ -125,7 +127,7 @@ func (f *facts) leaderRecords() Plan {
 
 // historyRecorded reports whether the history contains the leadership of this member.
 func (f *facts) historyRecorded() bool {
-	return slices.ContainsFunc(f.view.History, func(h Versioned[History]) bool { return h.Value.Epoch == f.s.Hold.Epoch })
+	return slices.ContainsFunc(f.view.History, func(h cluster.Versioned[cluster.History]) bool { return h.Value.Epoch == f.s.Hold.Epoch })
 }
 
 // applySettings updates settings and replication slots when the members have changed or PostgreSQL
@@ -151,7 +153,7 @@ func (f *facts) applySettings() Plan {
 }
 
 // leftoverSlotPause is the time between two attempts to drop a slot that is still in use.
-const leftoverSlotPause = 5 * Second
+const leftoverSlotPause = 5 * cluster.Second
 
 // hasLeftoverSlot reports whether PostgreSQL should try again to drop the slot of a member that is
 // gone. A slot cannot be dropped while PostgreSQL still has a connection of this member.
@@ -207,13 +209,13 @@ func (f *facts) publishMember() Plan {
 		own.Beat++
 	}
 	return Plan{{Kind: ActCommit, Epoch: f.currentEpoch(), Commit: &Commit{
-		Purpose: CommitMember, Compares: []Compare{{KeyMember(own.Name), cur.Rev}},
-		Writes: []Write{{KeyMember(own.Name), own}},
+		Purpose: CommitMember, Compares: []cluster.Compare{{Key: cluster.KeyMember(own.Name), Rev: cur.Rev}},
+		Writes: []cluster.Write{{Key: cluster.KeyMember(own.Name), Record: own}},
 	}}}
 }
 
 // ownRecordSince returns when this member last saw a change of its own record.
-func (f *facts) ownRecordSince() Instant {
+func (f *facts) ownRecordSince() cluster.Instant {
 	return f.memberSeen(f.p.Self.Name).At
 }
 
@@ -229,9 +231,9 @@ func (f *facts) memberSeen(name string) MemberSeen {
 }
 
 // memberRecord returns the member record that the DCS should contain now.
-func (f *facts) memberRecord() Member {
+func (f *facts) memberRecord() cluster.Member {
 	self, pg := f.p.Self, f.pg
-	m := Member{
+	m := cluster.Member{
 		Name: self.Name, Instance: self.Instance, Token: self.Token, API: self.API, Host: self.Host, Port: self.Port,
 		Version: self.Version, NoFailover: self.NoFailover, Priority: self.Priority,
 		Tags: self.Tags, Warnings: self.Warnings, Notified: self.Notified, Settings: self.Settings,
@@ -251,14 +253,14 @@ func (f *facts) memberRecord() Member {
 	if arriving := f.leader.Released && receivesWAL(&pg); f.s.LeaderlessSince != 0 && !arriving {
 		m.ElectionEpoch = f.s.LeaderlessEpoch
 	}
-	positionUnknown := pg.Status == StatusStarting && !pg.Closed
-	if m.Role == RoleStandby && (f.s.Writable || positionUnknown) {
+	positionUnknown := pg.Status == cluster.StatusStarting && !pg.Closed
+	if m.Role == cluster.RoleStandby && (f.s.Writable || positionUnknown) {
 		// PostgreSQL is being promoted or its position is not known, so other members must not
 		// count it as a candidate.
-		m.Role = RoleUnknown
+		m.Role = cluster.RoleUnknown
 	}
-	if m.Role == RolePrimary && pg.FellShort {
-		m.Role = RoleUnknown // nobody may be rewound to this timeline
+	if m.Role == cluster.RolePrimary && pg.FellShort {
+		m.Role = cluster.RoleUnknown // nobody may be rewound to this timeline
 	}
 	m.Closed, m.Stalled, m.CannotFence = pg.Closed, pg.Stalled, self.CannotFence
 	m.Detached, m.MayLackWAL, m.MustReach = f.hasVoted(), f.s.MayLackWAL, f.s.MustReach
@@ -312,7 +314,7 @@ func (f *facts) statusMessage() string {
 	if differing := f.differingSettings(); differing != "" {
 		return differing
 	}
-	if f.pg.Status == StatusRunning && !f.pg.Launched && !f.o.Deadman.Present {
+	if f.pg.Status == cluster.StatusRunning && !f.pg.Launched && !f.o.Deadman.Present {
 		return "PostgreSQL was adopted and has no deadman until PostgreSQL is restarted (pgvigil restart --all)"
 	}
 	return f.pg.Advice
@@ -343,7 +345,7 @@ func (f *facts) stillMatters(failed ActionKind) bool {
 
 // sameMember reports whether two member records are the same. It ignores the counter of writes, and
 // outside an election also positions in the WAL.
-func sameMember(a, b Member) bool {
+func sameMember(a, b cluster.Member) bool {
 	a.Beat, b.Beat = 0, 0
 	if a.ElectionEpoch == 0 && b.ElectionEpoch == 0 {
 		a.LSN, b.LSN, a.Replayed, b.Replayed = 0, 0, 0, 0
@@ -364,7 +366,7 @@ func sameMember(a, b Member) bool {
 }
 
 // routeEvery is the interval at which unchanged routes are sent to the routers again.
-const routeEvery = 5 * Second
+const routeEvery = 5 * cluster.Second
 
 // tellRouters tells the routers where the primary is, when something changed and every few seconds.
 // Without current records from the DCS the routers learn only one new thing: that PostgreSQL here
@@ -378,7 +380,7 @@ func (f *facts) tellRouters() Plan {
 		switch {
 		case told == nil:
 			return nil
-		case told.OwnRole == RolePrimary && !f.isOpenLeader():
+		case told.OwnRole == cluster.RolePrimary && !f.isOpenLeader():
 			r := f.withoutLocalPrimary(*told)
 			return Plan{{Kind: ActRoute, Epoch: r.Epoch, Routes: &r}}
 		case told.CutOff != f.isCutOff(), told.PrimaryBlocked:
@@ -407,25 +409,25 @@ func (f *facts) isOpenLeader() bool {
 // currentRoutes returns where clients should go. It names a primary only while its leadership is in
 // force.
 func (f *facts) currentRoutes() Routes {
-	r := Routes{Epoch: f.currentEpoch(), OwnRole: RoleUnknown, CutOff: f.isCutOff()}
+	r := Routes{Epoch: f.currentEpoch(), OwnRole: cluster.RoleUnknown, CutOff: f.isCutOff()}
 	for _, m := range f.view.Members {
 		e := endpointOf(m.Value, f.memberSeen(m.Value.Name).Leader)
-		leads := m.Value.Role == RolePrimary && m.Value.Name == f.leader.Holder && f.inForce()
+		leads := m.Value.Role == cluster.RolePrimary && m.Value.Name == f.leader.Holder && f.inForce()
 		// The record of a leader also grows old while its supervisor restarts.
 		alive := f.memberAlive(m.Value.Name) || leads && leaderLive(f.s, f.o, f.p)
 		switch {
-		case !alive || m.Value.Status != StatusRunning:
+		case !alive || m.Value.Status != cluster.StatusRunning:
 		case leads && m.Value.Job != string(ActStop):
 			r.Primary, r.PrimaryBlocked = &e, f.isBlockedFrom(m.Value)
-		case m.Value.Role == RoleStandby && m.Value.Tags["noloadbalance"] != "true":
+		case m.Value.Role == cluster.RoleStandby && m.Value.Tags["noloadbalance"] != "true":
 			r.Replicas = append(r.Replicas, e)
 		}
 	}
 	switch {
 	case f.isOpenLeader():
-		r.OwnRole = RolePrimary
+		r.OwnRole = cluster.RolePrimary
 	case pgStandby.holds(f):
-		r.OwnRole = RoleStandby
+		r.OwnRole = cluster.RoleStandby
 	default:
 		return f.withoutLocalPrimary(r)
 	}
@@ -434,7 +436,7 @@ func (f *facts) currentRoutes() Routes {
 
 // withoutLocalPrimary returns the routes without a primary on this host.
 func (f *facts) withoutLocalPrimary(r Routes) Routes {
-	r.OwnRole = RoleUnknown
+	r.OwnRole = cluster.RoleUnknown
 	if r.Primary != nil && r.Primary.Name == f.p.Self.Name {
 		r.Primary = nil
 	}
@@ -454,10 +456,10 @@ func (f *facts) stopPostgres() Action {
 
 // endpointOf returns a member as clients reach it. The argument leader is the last known position
 // of the leader when the member wrote its record.
-func endpointOf(m Member, leader LSN) Endpoint {
+func endpointOf(m cluster.Member, leader cluster.LSN) Endpoint {
 	e := Endpoint{Peer: Peer{Name: m.Name, Host: m.Host, Port: m.Port}, Tags: m.Tags}
-	if m.Role == RoleStandby {
-		e.LagBytes = max(leader, m.LSN).bytesPast(m.Replayed)
+	if m.Role == cluster.RoleStandby {
+		e.LagBytes = max(leader, m.LSN).BytesPast(m.Replayed)
 	}
 	return e
 }

@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // leaderLive reports whether the leadership in the DCS is in force by this member's clock. The
 // leader must not have released it, and its record must have changed within the last TTL, unless
@@ -21,13 +25,13 @@ func leaderLive(s State, o Observation, p Policy) bool {
 
 // leaderHostRestarted reports whether the leader's host was restarted and says that no PostgreSQL
 // is open there. That ends a leadership which does not expire.
-func leaderHostRestarted(v *View) bool {
+func leaderHostRestarted(v *cluster.View) bool {
 	m := v.Member(v.Leader.Value.Holder).Value
 	if m.Token == v.Leader.Value.Token {
 		return false
 	}
 	switch m.Status {
-	case StatusStopped, StatusCrashed, StatusAbsent:
+	case cluster.StatusStopped, cluster.StatusCrashed, cluster.StatusAbsent:
 		return true
 	}
 	return isStandby(m.Status, m.Role)
@@ -38,15 +42,15 @@ func leaderHostRestarted(v *View) bool {
 // PostgreSQL is not writable any more.
 func operatorOverrulesLease(s State, o Observation, p Policy) bool {
 	op := o.View.Operation.Value
-	return op.State == Pending && op.Kind == Failover &&
+	return op.State == cluster.Pending && op.Kind == cluster.Failover &&
 		slices.Contains(StaleMembers(s, o.Now, p), o.View.Leader.Value.Holder)
 }
 
 // leaseExpiry returns the instant, on this member's clock, at which the leader's own deadline has
 // passed for certain. The leader's lease begins before the leader writes its record. For this
 // member, the lease begins when this member first sees the record.
-func leaseExpiry(s State, l Leader, p Policy) Instant {
-	return s.LeaderSeen.At.Add(l.TTL.longerByDrift(p.DriftPPM))
+func leaseExpiry(s State, l cluster.Leader, p Policy) cluster.Instant {
+	return s.LeaderSeen.At.Add(l.TTL.LongerByDrift(p.DriftPPM))
 }
 
 // leaderOpen reports whether the leader said lately that it is open for writes in this epoch.
@@ -59,6 +63,6 @@ func leaderOpen(s State, o Observation, p Policy) bool {
 		return false
 	}
 	m := o.View.Member(l.Value.Holder).Value
-	saysOpen := m.Role == RolePrimary && m.Status == StatusRunning && m.WalEpoch == l.Value.Epoch
+	saysOpen := m.Role == cluster.RolePrimary && m.Status == cluster.StatusRunning && m.WalEpoch == l.Value.Epoch
 	return saysOpen && !slices.Contains(StaleMembers(s, o.Now, p), m.Name)
 }

@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // A silent member counts as dead only while other members write to the DCS. The DCS may accept no
 // writes, because it is down, has no majority or has no space. Then the records of all members
@@ -17,12 +21,12 @@ func (f *facts) memberAlive(name string) bool {
 // memberSilence returns how long a member's record has not changed while the DCS accepted writes.
 // Between two writes of any member, at most half the interval of member records counts. The rest
 // may be an outage of the DCS, and after an outage all members need a moment to write.
-func (s State) memberSilence(m MemberSeen, now Instant, p Policy) Span {
+func (s State) memberSilence(m MemberSeen, now cluster.Instant, p Policy) cluster.Span {
 	return min(now, s.lastWriteSeen().Add(p.MemberRecordInterval()/2)).Sub(m.At) - m.Excused
 }
 
 // lastWriteSeen returns when this member last saw a new write of any member in the DCS.
-func (s State) lastWriteSeen() Instant {
+func (s State) lastWriteSeen() cluster.Instant {
 	last := s.LeaderSeen.At
 	for _, m := range s.Members {
 		last = max(last, m.At)
@@ -33,7 +37,7 @@ func (s State) lastWriteSeen() Instant {
 // excuseSilence is called when the view of the DCS contains a new write for the first time after a
 // pause. before is the instant of the last earlier write. It excludes the time that does not count
 // as silence for all members whose records did not change.
-func (s State) excuseSilence(before Instant, p Policy) {
+func (s State) excuseSilence(before cluster.Instant, p Policy) {
 	now := s.lastWriteSeen()
 	excess := now.Sub(before) - p.MemberRecordInterval()/2
 	if before == 0 || excess <= 0 {

@@ -2,11 +2,13 @@
 
 package core
 
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+
 // NextWakeup returns when the next decision may differ even if nothing happens. It returns the
 // earliest future instant at which a condition may change, but at most one second from now.
-func NextWakeup(s State, o Observation, p Policy) Instant {
-	next := o.Now.Add(Second)
-	at := func(i Instant) {
+func NextWakeup(s State, o Observation, p Policy) cluster.Instant {
+	next := o.Now.Add(cluster.Second)
+	at := func(i cluster.Instant) {
 		if i > o.Now && i < next {
 			next = i
 		}
@@ -58,7 +60,7 @@ func NextWakeup(s State, o Observation, p Policy) Instant {
 	if s.VotedAt != 0 {
 		at(s.VotedAt.Add(p.BallotGrace()))
 		at(s.VotedAt.Add(4 * p.BallotGrace()))
-		at(s.VotedAt.Add(Second))
+		at(s.VotedAt.Add(cluster.Second))
 		at(s.VotedAt.Add(p.ReturnGrace()))
 		at(s.VotedAt.Add(2 * p.ReturnGrace()))
 	}
@@ -67,7 +69,7 @@ func NextWakeup(s State, o Observation, p Policy) Instant {
 
 // recordDueAt returns when this member must write its own record again, if no other tick has done
 // that before.
-func recordDueAt(own MemberSeen, o Observation, p Policy) Instant {
+func recordDueAt(own MemberSeen, o Observation, p Policy) cluster.Instant {
 	if o.View != nil && len(o.View.Cohort.Value.Members) > 0 {
 		return own.At.Add(p.MemberRecordInterval())
 	}
@@ -76,7 +78,7 @@ func recordDueAt(own MemberSeen, o Observation, p Policy) Instant {
 
 // wakeToElect adds the instants that matter for an election. It ignores a silence of the leader
 // that has just begun. If the silence lasts, the loop runs a tick anyway.
-func wakeToElect(s State, o Observation, p Policy, at func(Instant)) {
+func wakeToElect(s State, o Observation, p Policy, at func(cluster.Instant)) {
 	f := gatherFacts(s, o, p)
 	if !hasQuorumDurability(o.View) || f.leader.Holder == p.Self.Name {
 		return

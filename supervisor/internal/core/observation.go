@@ -2,15 +2,17 @@
 
 package core
 
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+
 // Observation is everything that the supervisor knows at one tick.
 type Observation struct {
 	// Now is the time of the tick. Wall is the wall clock in Unix nanoseconds. It is written into
 	// records for people, and it says when scheduled operations begin. No other decision depends on
 	// it.
-	Now  Instant
+	Now  cluster.Instant
 	Wall int64
 	// View is the last consistent view of the DCS; nil before the first read.
-	View *View
+	View *cluster.View
 	// Postgres is the last report of the PostgreSQL plugin; nil before the first report.
 	Postgres *Postgres
 	// Deadman is the state that the launcher last confirmed.
@@ -43,110 +45,22 @@ type Observation struct {
 	Stopping bool
 }
 
-// View is the content of the DCS at one revision.
-type View struct {
-	Revision Revision
-	// Era counts how often the DCS went back to older revisions since this process started.
-	// Revisions of different eras cannot be compared.
-	Era uint64
-	// AskedAt is an instant before the read was sent, so the view is not older than that. SeenAt is
-	// when the answer arrived.
-	AskedAt Instant
-	SeenAt  Instant
-	// Patroni says whether Patroni still decides about PostgreSQL.
-	Patroni Patroni
-
-	Identity  Versioned[Identity]
-	Config    Versioned[Config]
-	Epoch     Versioned[EpochRecord]
-	Leader    Versioned[Leader]
-	Cohort    Versioned[Cohort]
-	Operation Versioned[Operation]
-	Reinits   Versioned[Reinits]
-	Restart   Versioned[RollingRestart]
-	Schedule  Versioned[Schedule]
-	Past      Versioned[PastOperations]
-	Settings  Versioned[ClusterSettings]
-	// Members and Ballots are sorted by name, and History is sorted by epoch.
-	Members []Versioned[Member]
-	Ballots []Versioned[Ballot]
-	History []Versioned[History]
-}
-
-// Patroni is what the supervisor knows about a Patroni that led this database cluster before
-// pgvigil. It is zero if there was none, or if pgvigil holds Patroni's leader key and no Patroni
-// runs here.
-type Patroni struct {
-	// Key is the name of Patroni's leader key. It is empty if pgvigil holds this key.
-	Key string
-	// Leader is the member of Patroni that leads. It is empty if none does.
-	Leader string
-	// RunsHere says that a member of Patroni supervises the local PostgreSQL.
-	RunsHere bool
-}
-
-// Ballot returns a member's ballot. It does not exist if the member has none.
-func (v *View) Ballot(name string) Versioned[Ballot] {
-	for _, b := range v.Ballots {
-		if b.Value.Name == name {
-			return b
-		}
-	}
-	return Versioned[Ballot]{}
-}
-
-// Member returns the record of a member. It does not exist if there is no such member.
-func (v *View) Member(name string) Versioned[Member] {
-	for _, m := range v.Members {
-		if m.Value.Name == name {
-			return m
-		}
-	}
-	return Versioned[Member]{}
-}
-
-// Status of the local PostgreSQL.
-type Status string
-
-// The statuses, as the plugin protocol defines them.
-const (
-	StatusUnknown  Status = ""
-	StatusAbsent   Status = "absent"
-	StatusUnusable Status = "unusable"
-	StatusStopped  Status = "stopped"
-	StatusCrashed  Status = "crashed"
-	StatusStarting Status = "starting"
-	StatusRunning  Status = "running"
-	StatusStopping Status = "stopping"
-	StatusHung     Status = "hung"
-)
-
-// Role is the role that the local PostgreSQL plays according to itself.
-type Role string
-
-// These are the roles of a PostgreSQL server.
-const (
-	RoleUnknown Role = ""
-	RolePrimary Role = "primary"
-	RoleStandby Role = "standby"
-)
-
 // Postgres is the state of the local PostgreSQL as the plugin has proven it.
 type Postgres struct {
 	// At is when the report arrived.
-	At      Instant
-	Status  Status
-	Role    Role
+	At      cluster.Instant
+	Status  cluster.Status
+	Role    cluster.Role
 	Message string
 	Empty   bool
 	// HalfRewound says that the data directory is unusable because a rewind by pgvigil was
 	// interrupted.
 	HalfRewound    bool
 	SystemID       uint64
-	Timeline       Timeline
-	LSN            LSN
-	Received       LSN
-	Replayed       LSN
+	Timeline       cluster.Timeline
+	LSN            cluster.LSN
+	Received       cluster.LSN
+	Replayed       cluster.LSN
 	Receiver       *Receiver
 	Senders        []Sender
 	PostmasterPID  int
@@ -176,10 +90,10 @@ type Postgres struct {
 	// FellShort says that PostgreSQL replayed less WAL than this member was elected with.
 	FellShort bool
 	// Confirmed is the position that a primary was elected with, if PostgreSQL has confirmed it.
-	Confirmed LSN
+	Confirmed cluster.LSN
 	// Namesake is how far a replication client may have acknowledged commits of this primary under
 	// the name of a member.
-	Namesake LSN
+	Namesake cluster.LSN
 	// WorkDone changes whenever a start, a recovery, a checkpoint or a shutdown has advanced.
 	WorkDone uint64
 	// Warnings are sentences for operators. No decision depends on them.
@@ -192,7 +106,7 @@ type Postgres struct {
 	// earlier value.
 	SyncNames      string
 	SyncSettled    bool
-	SyncBarrier    LSN
+	SyncBarrier    cluster.LSN
 	ReplayPaused   bool
 	ReplayedAtUnix int64
 }
@@ -202,31 +116,31 @@ type Receiver struct {
 	Status  string
 	Host    string
 	Port    uint16
-	Silence Span
+	Silence cluster.Span
 	Slot    string
 	// End is the end of the sender's WAL as the sender last reported it; 0 if the sender has not
 	// reported it yet.
-	End LSN
+	End cluster.LSN
 }
 
 // Sender is a WAL sender of a primary. Member is the standby that it serves.
 type Sender struct {
 	Member, State, SyncState   string
-	Sent, Write, Flush, Replay LSN
+	Sent, Write, Flush, Replay cluster.LSN
 }
 
 // Deadman is the state of the kernel timer that kills PostgreSQL. Present says that a launcher
 // answers. ArmedUntil 0 means that the timer is off.
 type Deadman struct {
 	Present    bool
-	ArmedUntil Instant
+	ArmedUntil cluster.Instant
 }
 
 // Job is a long action that is running.
 type Job struct {
 	Kind  ActionKind
-	Epoch Epoch
-	Since Instant
+	Epoch cluster.Epoch
+	Since cluster.Instant
 	// Phase, Done and Total describe the progress for people. Done and Total are bytes; 0 is not
 	// known.
 	Phase       string
@@ -246,14 +160,14 @@ const (
 // Finished is an action that ended.
 type Finished struct {
 	Kind    ActionKind
-	Epoch   Epoch
-	At      Instant
+	Epoch   cluster.Epoch
+	At      cluster.Instant
 	Outcome Outcome
 	// Hopeless says that the action was refused and trying it again cannot help.
 	Hopeless bool
 	Message  string
 	// Received is where the WAL of a standby ended when ActDetach cut it off.
-	Received Position
+	Received cluster.Position
 }
 
 // Committed is a commit that ended.
@@ -263,10 +177,10 @@ type Committed struct {
 	// Conflict says that the commit was refused because a compare did not hold. Any other refusal
 	// means that nothing was sent.
 	Conflict bool
-	Revision Revision
+	Revision cluster.Revision
 	// Leader is the leader record the commit wrote, if it wrote one.
-	Leader *Leader
+	Leader *cluster.Leader
 	// Cohort is the cohort record the commit wrote, if it wrote one.
-	Cohort  *Cohort
+	Cohort  *cluster.Cohort
 	Message string
 }

@@ -5,6 +5,8 @@ package core
 import (
 	"fmt"
 	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Every operation ends: it is done, a stronger one replaces it, an operator cancels it, or it is
@@ -13,65 +15,40 @@ import (
 
 // bystanderGrace is an additional delay. Normally one responsible member gives up an operation. If
 // that member does not, another member does so after this delay.
-const bystanderGrace = 5 * Second
+const bystanderGrace = 5 * cluster.Second
 
 // replacementRank ranks operations. A stronger operation replaces a weaker one that is pending.
-func (o Operation) replacementRank() int {
+func replacementRank(o cluster.Operation) int {
 	switch {
-	case o.Kind == Failover && o.Force:
+	case o.Kind == cluster.Failover && o.Force:
 		return 3
-	case o.Kind == Failover:
+	case o.Kind == cluster.Failover:
 		return 2
-	case o.Kind == Switchover:
+	case o.Kind == cluster.Switchover:
 		return 1
 	}
 	return 0
 }
 
-// isHandover reports whether an operation of this kind replaces the leader. Every other operation
-// is about the member that Operation.To names.
-func (k OperationKind) isHandover() bool { return k == Switchover || k == Failover }
-
-// String returns the operation in words, such as "switchover from n1 to n2" or "reinit of n3 from
-// n2".
-func (o Operation) String() string {
-	text := string(o.Kind)
-	switch {
-	case o.isInPlace():
-		return string(Restart) + " of " + o.To
-	case o.Kind == Reinit && o.From != "":
-		return text + " of " + o.To + " from " + o.From
-	case !o.Kind.isHandover():
-		return text + " of " + o.To
-	}
-	if o.From != "" {
-		text += " from " + o.From
-	}
-	if o.To != "" {
-		text += " to " + o.To
-	}
-	return text
-}
-
 // InTheWay returns the pending operation for whose end a requested operation has to wait, and the
 // refusal. It returns nil if the operation can be requested.
-func InTheWay(v *View, op Operation) (Operation, *Refusal) {
+func InTheWay(v *cluster.View, op cluster.Operation) (cluster.Operation, *cluster.Refusal) {
 	same := v.PendingReinit(op.To)
-	if op.Kind == Reinit && same.State == Pending {
+	if op.Kind == cluster.Reinit && same.State == cluster.Pending {
 		return same, newRefusal("%s is under way: wait for the end, or run pgvigil cancel %s", same, same.To)
 	}
 	handover := v.Operation.Value
-	waits := handover.State == Pending && handover.Kind != Reinit
-	if waits && op.replacementRank() <= handover.replacementRank() {
+	waits := handover.State == cluster.Pending && handover.Kind != cluster.Reinit
+	if waits && replacementRank(op) <= replacementRank(handover) {
 		return handover, newRefusal("%s is under way: wait for the end, or run pgvigil cancel", handover)
 	}
-	return Operation{}, nil
+	return cluster.Operation{}, nil
 }
 
 // CancelOperation returns a pending operation in the form it has after somebody cancelled it, or
 // the reason why it cannot be cancelled. The argument which is the ID of an operation, or the name
 // of a member whose reinit is to be cancelled, or empty.
-func CancelOperation(v *View, which, by string) (Operation, *Refusal) {
+func CancelOperation(v *cluster.View, which, by string) (cluster.Operation, *cluster.Refusal) {
 	op, refusal := operationToCancel(v, which)
 	switch {
 	case refusal != nil:
@@ -83,14 +60,14 @@ func CancelOperation(v *View, which, by string) (Operation, *Refusal) {
 			v.Leader.Value.Holder,
 		)
 	}
-	op.State, op.Result = Failed, "cancelled"
+	op.State, op.Result = cluster.Failed, "cancelled"
 	if by != "" {
 		op.Result += " by " + by
 	}
 	switch {
-	case op.Kind == Reinit && isCopying(v, op.To):
+	case op.Kind == cluster.Reinit && isCopying(v, op.To):
 		op.Result += "; the copy that has begun continues, but is not repeated if it fails"
-	case op.Kind == Restart && op.ID == v.Restart.Value.ID:
+	case op.Kind == cluster.Restart && op.ID == v.Restart.Value.ID:
 		op.Result = (&facts{view: *v, leader: v.Leader.Value}).afterPartOfRestart(op.Result)
 	}
 	return op, nil
@@ -99,40 +76,40 @@ func CancelOperation(v *View, which, by string) (Operation, *Refusal) {
 // operationToCancel returns the operation that somebody wants to cancel: the one with the given ID,
 // or the reinit of the named member. Without a name, it is the pending handover, or else the
 // pending restart, or else the only pending reinit, or else the only scheduled operation.
-func operationToCancel(v *View, member string) (Operation, *Refusal) {
+func operationToCancel(v *cluster.View, member string) (cluster.Operation, *cluster.Refusal) {
 	reinits := v.PendingReinits()
-	if op := v.operationWithID(member); op.ID != "" {
+	if op := operationWithID(v, member); op.ID != "" {
 		return op, nil
 	}
 	switch {
-	case member != "" && v.PendingReinit(member).State != Pending:
-		return Operation{}, newRefusal(
+	case member != "" && v.PendingReinit(member).State != cluster.Pending:
+		return cluster.Operation{}, newRefusal(
 			"no pending operation has the ID %[1]s, and no reinit of %[1]s is pending", member,
 		)
 	case member != "":
 		return v.PendingReinit(member), nil
-	case v.Operation.Value.State == Pending:
+	case v.Operation.Value.State == cluster.Pending:
 		return v.Operation.Value, nil
-	case v.Restart.Value.State == Pending:
+	case v.Restart.Value.State == cluster.Pending:
 		return v.Restart.Value.Operation, nil
 	case len(reinits) == 0:
-		return v.scheduledToCancel()
+		return scheduledToCancel(v)
 	case len(reinits) > 1:
-		return Operation{}, newRefusal("%d reinits are pending: name the member, as in pgvigil cancel %s", len(reinits), reinits[0].To)
+		return cluster.Operation{}, newRefusal("%d reinits are pending: name the member, as in pgvigil cancel %s", len(reinits), reinits[0].To)
 	}
 	return reinits[0], nil
 }
 
 // operationWithID returns the pending or scheduled operation with an ID. It is zero if there is
 // none.
-func (v *View) operationWithID(id string) Operation {
+func operationWithID(v *cluster.View, id string) cluster.Operation {
 	pending := append(v.PendingReinits(), v.Operation.Value, v.Restart.Value.Operation)
 	for _, op := range pending {
-		if op.ID == id && op.State == Pending {
+		if op.ID == id && op.State == cluster.Pending {
 			return op
 		}
 	}
-	return v.Schedule.Value.find(id).Operation
+	return v.Schedule.Value.Find(id).Operation
 }
 
 // markBegun records that the handover can no longer be cancelled. If an operator cancels at the
@@ -152,7 +129,7 @@ func (f *facts) closeOperation(plan Plan, why string) Plan {
 		return nil
 	}
 	if result := f.whyGivenUp(why); result != "" {
-		return Plan{f.endOperation(f.op, Failed, result)}
+		return Plan{f.endOperation(f.op, cluster.Failed, result)}
 	}
 	return slices.Concat(f.closeReinit(why), f.closeRestart(), f.beginScheduled())
 }
@@ -173,7 +150,7 @@ func (f *facts) whyGivenUp(why string) string {
 	return ""
 }
 
-func isOperation(w Write) bool { return w.Key == KeyOperation }
+func isOperation(w cluster.Write) bool { return w.Key == cluster.KeyOperation }
 
 // isOverdue reports whether the operation made no progress for so long that this member gives it
 // up.
@@ -187,11 +164,11 @@ func (f *facts) isOverdue(seen OperationSeen, executor bool) bool {
 
 // givenUpResult returns the result text of a handover that did not happen.
 func (f *facts) givenUpResult(why string) string {
-	text := fmt.Sprintf("given up after %d s without success", f.p.OperationTimeout()/Second)
+	text := fmt.Sprintf("given up after %d s without success", f.p.OperationTimeout()/cluster.Second)
 	switch {
 	case f.op.To != "" && !f.memberAlive(f.op.To):
 		return fmt.Sprintf("%s: the supervisor of %s is silent", text, f.op.To)
-	case f.op.Kind == Failover && !f.op.Force && f.lacksBallots():
+	case f.op.Kind == cluster.Failover && !f.op.Force && f.lacksBallots():
 		return text + ": too few members are left to prove that no acknowledged commit is lost; " +
 			"--accept-data-loss needs no such proof"
 	}
@@ -204,18 +181,18 @@ func (f *facts) lacksBallots() bool {
 }
 
 // endOperation ends a pending operation.
-func (f *facts) endOperation(op Operation, state OperationState, result string) Action {
+func (f *facts) endOperation(op cluster.Operation, state cluster.OperationState, result string) Action {
 	op.State, op.Result = state, result
 	return f.rewriteOperation(op)
 }
 
 // rewriteOperation changes a pending operation. The change fails if another member changed the
 // operation in the meantime.
-func (f *facts) rewriteOperation(op Operation) Action {
+func (f *facts) rewriteOperation(op cluster.Operation) Action {
 	return f.changeOperation(OperationChange(&f.view, op))
 }
 
-func (f *facts) changeOperation(compares []Compare, writes []Write) Action {
+func (f *facts) changeOperation(compares []cluster.Compare, writes []cluster.Write) Action {
 	return Action{Kind: ActCommit, Epoch: f.currentEpoch(), Commit: &Commit{
 		Purpose: CommitOperation, Compares: compares, Writes: writes,
 	}}

@@ -5,7 +5,8 @@ package core
 import (
 	"cmp"
 	"slices"
-	"strings"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // The records of operations contain only the last ones. Whoever requests a new operation also keeps
@@ -15,36 +16,28 @@ import (
 // pastLimit is how many past operations the DCS keeps.
 const pastLimit = 50
 
-// String returns the operation in words.
-func (p PastOperation) String() string {
-	if p.Kind == Restart {
-		return string(Restart) + " of " + strings.Join(p.Members, ", ")
-	}
-	return p.Operation.String()
-}
-
 // endedOperations returns the ended operations in all records but the one of past operations.
-func (v *View) endedOperations() []PastOperation {
+func endedOperations(v *cluster.View) []cluster.PastOperation {
 	restart := v.Restart.Value
-	all := []PastOperation{{Operation: v.Operation.Value}, {restart.Operation, restart.members()}}
+	all := []cluster.PastOperation{{Operation: v.Operation.Value}, {Operation: restart.Operation, Members: restart.Members()}}
 	for _, op := range v.Reinits.Value.Operations {
-		all = append(all, PastOperation{Operation: op})
+		all = append(all, cluster.PastOperation{Operation: op})
 	}
-	return slices.DeleteFunc(all, func(p PastOperation) bool { return p.State != Done && p.State != Failed })
+	return slices.DeleteFunc(all, func(p cluster.PastOperation) bool { return p.State != cluster.Done && p.State != cluster.Failed })
 }
 
 // keepPast adds the ended operations to a transaction that requests a new one.
-func keepPast(v *View, compares []Compare, writes []Write) ([]Compare, []Write) {
+func keepPast(v *cluster.View, compares []cluster.Compare, writes []cluster.Write) ([]cluster.Compare, []cluster.Write) {
 	past := slices.Clone(v.Past.Value.Operations)
-	for _, p := range v.endedOperations() {
-		if !slices.ContainsFunc(past, func(x PastOperation) bool { return x.ID == p.ID }) {
+	for _, p := range endedOperations(v) {
+		if !slices.ContainsFunc(past, func(x cluster.PastOperation) bool { return x.ID == p.ID }) {
 			past = append(past, p)
 		}
 	}
 	if len(past) == len(v.Past.Value.Operations) {
 		return compares, writes
 	}
-	slices.SortStableFunc(past, func(a, b PastOperation) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(past, func(a, b cluster.PastOperation) int { return cmp.Compare(a.At, b.At) })
 	past = past[max(0, len(past)-pastLimit):]
-	return append(compares, Compare{KeyPast, v.Past.Rev}), append(writes, Write{KeyPast, PastOperations{past}})
+	return append(compares, cluster.Compare{Key: cluster.KeyPast, Rev: v.Past.Rev}), append(writes, cluster.Write{Key: cluster.KeyPast, Record: cluster.PastOperations{Operations: past}})
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Ensure a supervisor leaves PostgreSQL and the leadership alone while Patroni leads the cluster.
@@ -17,7 +19,7 @@ func TestNothingIsDoneWhilePatroniLeads(t *testing.T) {
 		if o.View == nil {
 			o.View = genView(t)
 		}
-		o.View.Patroni = Patroni{Key: "/service/demo/leader", Leader: "node1"}
+		o.View.Patroni = cluster.Patroni{Key: "/service/demo/leader", Leader: "node1"}
 		next, plan, r := Decide(s, o, p)
 		if next.Hold.Epoch != 0 && !next.Hold.Indefinite {
 			return // this leader has not given the cluster to Patroni

@@ -5,6 +5,8 @@ package core
 import (
 	"fmt"
 	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // During a handover, the poolers of all hosts hold the transactions of clients back, so that
@@ -14,10 +16,10 @@ import (
 // HoldBackSpan.
 
 // HoldBackPatience is how long poolers wait for transactions that are running.
-func (p Policy) HoldBackPatience() Span { return 3 * Second }
+func (p Policy) HoldBackPatience() cluster.Span { return 3 * cluster.Second }
 
 // HoldBackSpan is how long poolers hold clients back at most.
-func (p Policy) HoldBackSpan() Span { return 10 * Second }
+func (p Policy) HoldBackSpan() cluster.Span { return 10 * cluster.Second }
 
 // Poolers is the state of the poolers of this host.
 type Poolers struct {
@@ -54,15 +56,15 @@ func (f *facts) stopHandover() string { return fmt.Sprintf("stop-%d", f.s.Hold.E
 // answered. A pooler that is stuck cannot call a stop off.
 func (f *facts) stopAwaitsPoolers() bool {
 	id := f.handoverToSay()
-	if id == "" || !dcsReachable.holds(f) || f.hasLasted(f.s.StoppingSince, f.p.HoldBackPatience()+Second) {
+	if id == "" || !dcsReachable.holds(f) || f.hasLasted(f.s.StoppingSince, f.p.HoldBackPatience()+cluster.Second) {
 		return false
 	}
-	return slices.ContainsFunc(f.membersWithPoolers(), func(m Member) bool { return m.Held != id })
+	return slices.ContainsFunc(f.membersWithPoolers(), func(m cluster.Member) bool { return m.Held != id })
 }
 
 // membersWithPoolers returns the live members that have a pooler.
-func (f *facts) membersWithPoolers() []Member {
-	var out []Member
+func (f *facts) membersWithPoolers() []cluster.Member {
+	var out []cluster.Member
 	for _, m := range f.view.Members {
 		if m.Value.Pools && f.memberAlive(m.Value.Name) {
 			out = append(out, m.Value)

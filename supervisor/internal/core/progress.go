@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // The time limits of the core count only time without progress, because a recovery or a checkpoint
 // of a large database may take hours.
@@ -17,7 +21,7 @@ func (s State) observedWork(o Observation) State {
 	if s.PositionUnknownSince != 0 {
 		s.PositionUnknownSince = o.Now
 	}
-	if s.HungSince != 0 && pg.Role != RolePrimary {
+	if s.HungSince != 0 && pg.Role != cluster.RolePrimary {
 		s.HungSince = o.Now
 	}
 	return s
@@ -30,13 +34,13 @@ func (s State) observedHandover(o Observation, p Policy) State {
 	switch {
 	case !f.handoverAsked():
 	case s.Hold.Epoch == 0:
-		if f.op.Kind == Switchover && leaderLive(s, o, p) && f.memberAlive(f.leader.Holder) {
+		if f.op.Kind == cluster.Switchover && leaderLive(s, o, p) && f.memberAlive(f.leader.Holder) {
 			s.Operation.At = o.Now
 		}
 	case o.Job != nil && (o.Job.Kind == ActCheckpoint || o.Job.Kind == ActStop):
 		s.Operation.At = max(s.Operation.At, s.WorkedAt)
 	default:
-		lag := f.pg.LSN.bytesPast(f.senderTo(f.handoverCandidate()).Replay)
+		lag := f.pg.LSN.BytesPast(f.senderTo(f.handoverCandidate()).Replay)
 		if lag > handoverSlack && (s.Operation.Lag == 0 || lag < s.Operation.Lag) {
 			s.Operation.At, s.Operation.Lag = o.Now, lag
 		}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // checkAttached checks that PostgreSQL receives no WAL while the member's ballot may count.
@@ -31,7 +33,7 @@ func checkPromise(t *rapid.T, a Action, before State, o Observation, r Reason) {
 		return
 	}
 	for _, w := range a.Commit.Writes {
-		b, ok := w.Record.(Ballot)
+		b, ok := w.Record.(cluster.Ballot)
 		if ok && !b.Withdrawn && before.Promised.Epoch == b.Epoch && o.Now < before.Promised.Until &&
 			before.Voted != b.Epoch {
 			t.Fatalf("%s votes in spite of a promise", r.Rule)
@@ -42,7 +44,7 @@ func checkPromise(t *rapid.T, a Action, before State, o Observation, r Reason) {
 // Ensure all members rank ballots in the same total order.
 func TestBallotsRankAlike(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		v := &View{Epoch: Versioned[EpochRecord]{EpochRecord{Epoch: 1, Timeline: 3}, 2}}
+		v := &cluster.View{Epoch: cluster.Versioned[cluster.EpochRecord]{Value: cluster.EpochRecord{Epoch: 1, Timeline: 3}, Rev: 2}}
 		genQuorum(t, v)
 		v.Cohort.Value.Members = names
 		var first string
@@ -74,7 +76,7 @@ func TestBallotsRankAlike(t *testing.T) {
 // from one cohort to another, and in whatever order the two values take effect.
 func TestCohortStepsCover(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		draw := func(label string) Cohort {
+		draw := func(label string) cluster.Cohort {
 			members := pick(
 				t,
 				label,
@@ -84,7 +86,7 @@ func TestCohortStepsCover(t *testing.T) {
 				[]string{"a", "b", "c"},
 				[]string{"a", "b", "c", "d"},
 			)
-			return Cohort{Epoch: 1, Members: members, K: rapid.IntRange(0, len(members)-1).Draw(t, label+" k")}
+			return cluster.Cohort{Epoch: 1, Members: members, K: rapid.IntRange(0, len(members)-1).Draw(t, label+" k")}
 		}
 		now, want := draw("now"), draw("want")
 		if want.K == 0 {
@@ -114,24 +116,24 @@ func TestCohortStepsCover(t *testing.T) {
 
 // stepFacts returns the facts of a leader that changes its cohort from now to want, and whose
 // standbys have all WAL.
-func stepFacts(now, want Cohort, set SyncSet) *facts {
-	v := &View{Epoch: Versioned[EpochRecord]{EpochRecord{Epoch: 1}, 1}, Cohort: Versioned[Cohort]{now, 2}}
+func stepFacts(now, want cluster.Cohort, set SyncSet) *facts {
+	v := &cluster.View{Epoch: cluster.Versioned[cluster.EpochRecord]{Value: cluster.EpochRecord{Epoch: 1}, Rev: 1}, Cohort: cluster.Versioned[cluster.Cohort]{Value: now, Rev: 2}}
 	s := State{Durable: Durable{OfBoot: OfBoot{Hold: Hold{Epoch: 1}, Cohort: now, SyncRequested: set, SyncProven: set}}}
 	pg := &Postgres{
-		Status:      StatusRunning,
-		Role:        RolePrimary,
+		Status:      cluster.StatusRunning,
+		Role:        cluster.RolePrimary,
 		SyncNames:   set.String(),
 		SyncSettled: true,
 		SyncBarrier: 5,
 	}
 	for _, n := range withoutName(want.Members, "a") {
-		v.Members = append(v.Members, Versioned[Member]{Member{Name: n, Status: StatusRunning, Role: RoleStandby}, 3})
-		s.Members = append(s.Members, MemberSeen{Name: n, Seen: Seen{Rev: 3, At: 100 * Instant(Second)}})
+		v.Members = append(v.Members, cluster.Versioned[cluster.Member]{Value: cluster.Member{Name: n, Status: cluster.StatusRunning, Role: cluster.RoleStandby}, Rev: 3})
+		s.Members = append(s.Members, MemberSeen{Name: n, Seen: Seen{Rev: 3, At: 100 * cluster.Instant(cluster.Second)}})
 		pg.Senders = append(pg.Senders, Sender{Member: n, State: "streaming", Flush: 9})
 	}
-	p := Policy{Self: Self{Name: "a"}, TTL: 3 * Second, Quorum: true, SyncStandbys: want.K}
+	p := Policy{Self: Self{Name: "a"}, TTL: 3 * cluster.Second, Quorum: true, SyncStandbys: want.K}
 	if want.K == 0 {
 		pg.Senders = nil
 	}
-	return gatherFacts(s, Observation{Now: 100 * Instant(Second), View: v, Postgres: pg}, p)
+	return gatherFacts(s, Observation{Now: 100 * cluster.Instant(cluster.Second), View: v, Postgres: pg}, p)
 }

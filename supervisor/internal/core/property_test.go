@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 var names = []string{"a", "b", "c"}
@@ -17,66 +19,66 @@ func pick[T any](t *rapid.T, label string, from ...T) T {
 	return rapid.SampledFrom(from).Draw(t, label)
 }
 
-func instant(t *rapid.T, label string) Instant {
-	return Instant(rapid.Int64Range(0, int64(20*Second)).Draw(t, label))
+func instant(t *rapid.T, label string) cluster.Instant {
+	return cluster.Instant(rapid.Int64Range(0, int64(20*cluster.Second)).Draw(t, label))
 }
 
 // genMember draws a member record. The record may contradict itself.
-func genMember(t *rapid.T, name string) Versioned[Member] {
-	m := Member{
+func genMember(t *rapid.T, name string) cluster.Versioned[cluster.Member] {
+	m := cluster.Member{
 		Name: name, Instance: pick(t, "instance", "i-"+name, "other"), Token: pick(t, "token", "t-"+name, "old"),
 		API: name, Host: name, Port: 5432,
 		Status: pick(
 			t,
 			"status",
-			StatusRunning,
-			StatusStopped,
-			StatusAbsent,
-			StatusCrashed,
-		), Role: pick(t, "role", RolePrimary, RoleStandby, RoleUnknown),
-		SystemID: pick[uint64](t, "sysid", 0, 7, 8), Timeline: Timeline(rapid.IntRange(0, 3).Draw(t, "tl")),
-		LSN: LSN(rapid.IntRange(0, 5000).Draw(t, "lsn")), WalEpoch: Epoch(rapid.IntRange(0, 3).Draw(t, "walepoch")),
-		NoFailover: rapid.Bool().Draw(t, "nofailover"), ElectionEpoch: Epoch(rapid.IntRange(0, 3).Draw(t, "race")),
+			cluster.StatusRunning,
+			cluster.StatusStopped,
+			cluster.StatusAbsent,
+			cluster.StatusCrashed,
+		), Role: pick(t, "role", cluster.RolePrimary, cluster.RoleStandby, cluster.RoleUnknown),
+		SystemID: pick[uint64](t, "sysid", 0, 7, 8), Timeline: cluster.Timeline(rapid.IntRange(0, 3).Draw(t, "tl")),
+		LSN: cluster.LSN(rapid.IntRange(0, 5000).Draw(t, "lsn")), WalEpoch: cluster.Epoch(rapid.IntRange(0, 3).Draw(t, "walepoch")),
+		NoFailover: rapid.Bool().Draw(t, "nofailover"), ElectionEpoch: cluster.Epoch(rapid.IntRange(0, 3).Draw(t, "race")),
 		Priority: rapid.IntRange(0, 2).Draw(t, "priority"), Tags: map[string]string{"zone": pick(t, "zone", "", "1", "2")},
 	}
-	return Versioned[Member]{m, Revision(rapid.IntRange(1, 90).Draw(t, "mrev"))}
+	return cluster.Versioned[cluster.Member]{Value: m, Rev: cluster.Revision(rapid.IntRange(1, 90).Draw(t, "mrev"))}
 }
 
-func genView(t *rapid.T) *View {
-	v := &View{Revision: Revision(rapid.IntRange(1, 100).Draw(t, "rev")), SeenAt: instant(t, "seen")}
+func genView(t *rapid.T) *cluster.View {
+	v := &cluster.View{Revision: cluster.Revision(rapid.IntRange(1, 100).Draw(t, "rev")), SeenAt: instant(t, "seen")}
 	if rapid.Bool().Draw(t, "identity?") {
-		v.Identity = Versioned[Identity]{Identity{SystemID: 7}, 1}
+		v.Identity = cluster.Versioned[cluster.Identity]{Value: cluster.Identity{SystemID: 7}, Rev: 1}
 	}
 	if rapid.Bool().Draw(t, "born?") {
-		v.Epoch = Versioned[EpochRecord]{
-			EpochRecord{Epoch: Epoch(rapid.IntRange(1, 3).Draw(t, "epoch")), Timeline: 2},
-			2,
+		v.Epoch = cluster.Versioned[cluster.EpochRecord]{
+			Value: cluster.EpochRecord{Epoch: cluster.Epoch(rapid.IntRange(1, 3).Draw(t, "epoch")), Timeline: 2},
+			Rev:   2,
 		}
-		l := Leader{
+		l := cluster.Leader{
 			Holder: pick(
 				t,
 				"holder",
-				names...), Token: pick(t, "ltoken", "t-a", "old"), Epoch: v.Epoch.Value.Epoch, TTL: 3 * Second,
+				names...), Token: pick(t, "ltoken", "t-a", "old"), Epoch: v.Epoch.Value.Epoch, TTL: 3 * cluster.Second,
 			Renewal: uint64(
 				rapid.IntRange(1, 9).Draw(t, "renewal"),
-			), LSN: LSN(rapid.IntRange(0, 5000).Draw(t, "llsn")), Timeline: 2,
+			), LSN: cluster.LSN(rapid.IntRange(0, 5000).Draw(t, "llsn")), Timeline: 2,
 			Paused: rapid.Bool().
 				Draw(t, "lpaused"),
 			Released: rapid.Bool().Draw(t, "released"), FinalLSN: rapid.Bool().Draw(t, "final"),
 			Successor: pick(t, "successor", append([]string{""}, names...)...),
 		}
-		v.Leader = Versioned[Leader]{l, Revision(rapid.IntRange(2, 90).Draw(t, "lrev"))}
+		v.Leader = cluster.Versioned[cluster.Leader]{Value: l, Rev: cluster.Revision(rapid.IntRange(2, 90).Draw(t, "lrev"))}
 	}
 	if rapid.Bool().Draw(t, "op?") {
-		v.Operation = Versioned[Operation]{Operation{
-			ID: "1", Kind: pick(t, "opkind", OperationKinds()...), To: pick(t, "to", append([]string{""}, names...)...),
-			State: pick(t, "opstate", Pending, Done),
-		}, 3}
+		v.Operation = cluster.Versioned[cluster.Operation]{Value: cluster.Operation{
+			ID: "1", Kind: pick(t, "opkind", cluster.OperationKinds()...), To: pick(t, "to", append([]string{""}, names...)...),
+			State: pick(t, "opstate", cluster.Pending, cluster.Done),
+		}, Rev: 3}
 	}
 	if rapid.Bool().Draw(t, "reinit?") {
-		v.Reinits = Versioned[Reinits]{Reinits{[]Operation{{
-			ID: "2", Kind: Reinit, To: pick(t, "copied", names...), State: pick(t, "copystate", Pending, Done),
-		}}}, 4}
+		v.Reinits = cluster.Versioned[cluster.Reinits]{Value: cluster.Reinits{Operations: []cluster.Operation{{
+			ID: "2", Kind: cluster.Reinit, To: pick(t, "copied", names...), State: pick(t, "copystate", cluster.Pending, cluster.Done),
+		}}}, Rev: 4}
 	}
 	genQuorum(t, v)
 	v.Config.Value.Paused = rapid.Bool().Draw(t, "paused")
@@ -89,9 +91,9 @@ func genView(t *rapid.T) *View {
 }
 
 // genQuorum draws a cohort and ballots. The records may contradict each other.
-func genQuorum(t *rapid.T, v *View) {
+func genQuorum(t *rapid.T, v *cluster.View) {
 	e := v.Epoch.Value.Epoch
-	v.Cohort = Versioned[Cohort]{Cohort{Epoch: e, Members: []string{}}, 2}
+	v.Cohort = cluster.Versioned[cluster.Cohort]{Value: cluster.Cohort{Epoch: e, Members: []string{}}, Rev: 2}
 	if rapid.Bool().Draw(t, "quorum?") {
 		v.Cohort.Value.Members, v.Cohort.Value.K = pick(
 			t,
@@ -105,13 +107,13 @@ func genQuorum(t *rapid.T, v *View) {
 	}
 	for _, n := range names {
 		if rapid.Bool().Draw(t, "ballot?") {
-			b := Ballot{
-				Name: n, Epoch: pick(t, "bepoch", e, e, 1), Timeline: Timeline(rapid.IntRange(1, 3).Draw(t, "btl")),
-				LSN: LSN(
+			b := cluster.Ballot{
+				Name: n, Epoch: pick(t, "bepoch", e, e, 1), Timeline: cluster.Timeline(rapid.IntRange(1, 3).Draw(t, "btl")),
+				LSN: cluster.LSN(
 					rapid.IntRange(0, 2).Draw(t, "blsn"),
 				), Withdrawn: rapid.Bool().Draw(t, "withdrawn"), Priority: rapid.IntRange(0, 1).Draw(t, "prio"),
 			}
-			v.Ballots = append(v.Ballots, Versioned[Ballot]{b, Revision(rapid.IntRange(2, 90).Draw(t, "brev"))})
+			v.Ballots = append(v.Ballots, cluster.Versioned[cluster.Ballot]{Value: b, Rev: cluster.Revision(rapid.IntRange(2, 90).Draw(t, "brev"))})
 		}
 	}
 }
@@ -119,7 +121,7 @@ func genQuorum(t *rapid.T, v *View) {
 // genHeard draws the last messages of the other supervisors, and a probe of one PostgreSQL.
 func genHeard(t *rapid.T, o *Observation) {
 	for _, n := range names[1:] {
-		e := Epoch(rapid.IntRange(0, 3).Draw(t, "beatepoch"))
+		e := cluster.Epoch(rapid.IntRange(0, 3).Draw(t, "beatepoch"))
 		o.Heard = append(o.Heard, Heard{
 			Name: n, At: instant(t, "heard"),
 			Heartbeat: Heartbeat{
@@ -128,9 +130,9 @@ func genHeard(t *rapid.T, o *Observation) {
 				Open:   rapid.Bool().Draw(t, "open"),
 				Gone:   rapid.Bool().Draw(t, "gone"),
 				SentAt: instant(t, "sent"),
-				Ask:    pick(t, "ask", 0, 3*Second),
+				Ask:    pick(t, "ask", 0, 3*cluster.Second),
 			},
-			Promise: Promise{From: n, To: "a", Epoch: e, SentAt: instant(t, "psent"), For: 3 * Second},
+			Promise: Promise{From: n, To: "a", Epoch: e, SentAt: instant(t, "psent"), For: 3 * cluster.Second},
 		})
 	}
 	if rapid.Bool().Draw(t, "probe?") {
@@ -147,10 +149,10 @@ func genPostgres(t *rapid.T) *Postgres {
 		At: instant(
 			t,
 			"pgat",
-		), Status: pick(t, "pgstatus", StatusAbsent, StatusUnusable, StatusStopped, StatusCrashed, StatusStarting, StatusRunning, StatusStopping, StatusHung),
-		Role: pick(t, "pgrole", RolePrimary, RoleStandby, RoleUnknown), Empty: rapid.Bool().Draw(t, "empty"),
+		), Status: pick(t, "pgstatus", cluster.StatusAbsent, cluster.StatusUnusable, cluster.StatusStopped, cluster.StatusCrashed, cluster.StatusStarting, cluster.StatusRunning, cluster.StatusStopping, cluster.StatusHung),
+		Role: pick(t, "pgrole", cluster.RolePrimary, cluster.RoleStandby, cluster.RoleUnknown), Empty: rapid.Bool().Draw(t, "empty"),
 		HalfRewound: rapid.Bool().Draw(t, "halfrewound"), SettingsTooLow: rapid.Bool().Draw(t, "settingslow"),
-		SystemID: pick[uint64](t, "pgsys", 0, 7, 8), Timeline: 2, LSN: LSN(rapid.IntRange(0, 5000).Draw(t, "pglsn")),
+		SystemID: pick[uint64](t, "pgsys", 0, 7, 8), Timeline: 2, LSN: cluster.LSN(rapid.IntRange(0, 5000).Draw(t, "pglsn")),
 		PostmasterPID: rapid.IntRange(0, 2).
 			Draw(t, "pid"),
 		Launched: rapid.Bool().Draw(t, "launched"), Upstream: pick(t, "up", "", "b", "c"),
@@ -194,18 +196,18 @@ func genState(t *rapid.T) State {
 	s := State{Claim: Claim{Done: rapid.Bool().Draw(t, "claimed")}, Writable: rapid.Bool().Draw(t, "writable")}
 	if rapid.Bool().Draw(t, "hold?") {
 		s.Hold = Hold{
-			Epoch: Epoch(
+			Epoch: cluster.Epoch(
 				rapid.IntRange(1, 3).Draw(t, "hepoch"),
-			), EpochRev: 2, LeaderRev: Revision(rapid.IntRange(2, 90).Draw(t, "hrev")),
+			), EpochRev: 2, LeaderRev: cluster.Revision(rapid.IntRange(2, 90).Draw(t, "hrev")),
 			RenewedAt: instant(t, "renewed"), Indefinite: rapid.Bool().Draw(t, "indefinite"),
-			Record: Leader{Holder: "a", Token: "t-a", TTL: 3 * Second, Renewal: 4},
+			Record: cluster.Leader{Holder: "a", Token: "t-a", TTL: 3 * cluster.Second, Renewal: 4},
 		}
-		s.Hold.Deadline = s.Hold.RenewedAt.Add(3 * Second)
+		s.Hold.Deadline = s.Hold.RenewedAt.Add(3 * cluster.Second)
 	}
-	s.Voted, s.Detached = Epoch(rapid.IntRange(0, 3).Draw(t, "voted")), Epoch(rapid.IntRange(0, 3).Draw(t, "detached"))
+	s.Voted, s.Detached = cluster.Epoch(rapid.IntRange(0, 3).Draw(t, "voted")), cluster.Epoch(rapid.IntRange(0, 3).Draw(t, "detached"))
 	s.MayLackWAL, s.Awake = rapid.Bool().Draw(t, "lacking"), instant(t, "awake")
-	s.Promised = Promised{Epoch(rapid.IntRange(0, 3).Draw(t, "promised epoch")), instant(t, "promised")}
-	s.Promoted = Epoch(rapid.IntRange(0, 3).Draw(t, "promoted"))
+	s.Promised = Promised{cluster.Epoch(rapid.IntRange(0, 3).Draw(t, "promised epoch")), instant(t, "promised")}
+	s.Promoted = cluster.Epoch(rapid.IntRange(0, 3).Draw(t, "promoted"))
 	s.Durable.SystemID = pick[uint64](t, "known", 0, 7)
 	s.Ladder = Ladder{Epoch: 1, Rung: Rung(rapid.IntRange(0, 2).Draw(t, "rung")), Since: instant(t, "ladder")}
 	return s
@@ -222,8 +224,8 @@ func genPolicy() Policy {
 			Port:     5432,
 			Priority: 1,
 			Tags:     map[string]string{"zone": "1"},
-		}, TTL: 3 * Second, DriftPPM: 10_000, PreferOtherZone: true,
-		Quorum: true, SyncStandbys: 1, MinSync: 1, SuspectAfter: 800 * Millisecond, MaximumLag: 1 << 10, StopPatience: Second, StartTimeout: 60 * Second, Reclone: true, Routers: true,
+		}, TTL: 3 * cluster.Second, DriftPPM: 10_000, PreferOtherZone: true,
+		Quorum: true, SyncStandbys: 1, MinSync: 1, SuspectAfter: 800 * cluster.Millisecond, MaximumLag: 1 << 10, StopPatience: cluster.Second, StartTimeout: 60 * cluster.Second, Reclone: true, Routers: true,
 	}
 }
 
@@ -332,9 +334,9 @@ func checkRelease(t *rapid.T, a Action, s State, o Observation, r Reason) {
 // routes while it stops.
 func checkDemotion(t *rapid.T, a Action, o Observation, p Policy, r Reason) {
 	mine := func(x Routes) bool {
-		return x.OwnRole == RolePrimary || x.Primary != nil && x.Primary.Name == p.Self.Name
+		return x.OwnRole == cluster.RolePrimary || x.Primary != nil && x.Primary.Name == p.Self.Name
 	}
-	primary := o.Postgres != nil && o.Postgres.Status == StatusRunning && o.Postgres.Role == RolePrimary
+	primary := o.Postgres != nil && o.Postgres.Status == cluster.StatusRunning && o.Postgres.Role == cluster.RolePrimary
 	switch {
 	case a.Kind == ActStop && primary && (a.Routes == nil || mine(*a.Routes)):
 		t.Fatalf("%s stops a primary, and tells the routers %+v before", r.Rule, a.Routes)
@@ -349,7 +351,7 @@ func TestWallClockDecidesNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, o, p := genState(t), genObservation(t), genPolicy()
 		s1, plan1, r1 := Decide(s, o, p)
-		o.Wall += int64(pick(t, "step", -3600*Second, 3600*Second))
+		o.Wall += int64(pick(t, "step", -3600*cluster.Second, 3600*cluster.Second))
 		s2, plan2, r2 := Decide(s, o, p)
 		s1.Routed, s2.Routed = nil, nil
 		if fmt.Sprint(s1) != fmt.Sprint(s2) || fmt.Sprint(r1) != fmt.Sprint(r2) ||

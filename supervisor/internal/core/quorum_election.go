@@ -5,13 +5,15 @@ package core
 import (
 	"cmp"
 	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // compareBallots sorts better ballots first. All members get the same order, so they agree on the
 // best one. A greater timeline number means newer WAL, because every takeover reserves a number
 // greater than all before.
-func compareBallots(a, b Ballot) int {
-	lag := func(x Ballot) LSN { return (max(x.LSN, x.Replayed) - x.Replayed) / replayedSoon }
+func compareBallots(a, b cluster.Ballot) int {
+	lag := func(x cluster.Ballot) cluster.LSN { return (max(x.LSN, x.Replayed) - x.Replayed) / replayedSoon }
 	return cmp.Or(
 		cmp.Compare(b.Timeline, a.Timeline),
 		cmp.Compare(b.LSN, a.LSN),
@@ -47,8 +49,8 @@ func (f *facts) boundByPromise() bool {
 
 // promisesOverAt returns the instant at which all promises from before the last restart of the host
 // are over.
-func (f *facts) promisesOverAt() Instant {
-	return f.s.Awake.Add(max(f.p.TTL, f.leader.TTL).longerByDrift(f.p.DriftPPM))
+func (f *facts) promisesOverAt() cluster.Instant {
+	return f.s.Awake.Add(max(f.p.TTL, f.leader.TTL).LongerByDrift(f.p.DriftPPM))
 }
 
 // votesAgainstLeader reports whether this member has voted against the leader of this epoch, or is
@@ -76,22 +78,24 @@ func (f *facts) isDetached() bool {
 }
 
 // walPosition returns the end of the WAL of the local PostgreSQL.
-func (f *facts) walPosition() Position { return Position{f.pg.Timeline, f.pg.LSN} }
+func (f *facts) walPosition() cluster.Position {
+	return cluster.Position{Timeline: f.pg.Timeline, LSN: f.pg.LSN}
+}
 
 // validBallots returns the ballots of this epoch that count, the best first.
-func (f *facts) validBallots() []Versioned[Ballot] {
-	var out []Versioned[Ballot]
+func (f *facts) validBallots() []cluster.Versioned[cluster.Ballot] {
+	var out []cluster.Versioned[cluster.Ballot]
 	for _, b := range f.view.Ballots {
 		if f.isValidBallot(b.Value) {
 			out = append(out, b)
 		}
 	}
-	slices.SortFunc(out, func(a, b Versioned[Ballot]) int { return compareBallots(a.Value, b.Value) })
+	slices.SortFunc(out, func(a, b cluster.Versioned[cluster.Ballot]) int { return compareBallots(a.Value, b.Value) })
 	return out
 }
 
 // isValidBallot reports whether a ballot counts in this epoch.
-func (f *facts) isValidBallot(b Ballot) bool {
+func (f *facts) isValidBallot(b cluster.Ballot) bool {
 	epoch := f.view.Epoch.Value
 	if b.Epoch != epoch.Epoch || b.Withdrawn || b.LSN == 0 {
 		return false
@@ -108,9 +112,9 @@ func (f *facts) ownBallot() bool {
 
 // ballotsNoBetter returns this member's ballot and all ballots that are no better. With these, this
 // member could become the leader.
-func (f *facts) ballotsNoBetter() []Versioned[Ballot] {
+func (f *facts) ballotsNoBetter() []cluster.Versioned[cluster.Ballot] {
 	all := f.validBallots()
-	own := slices.IndexFunc(all, func(b Versioned[Ballot]) bool { return b.Value.Name == f.p.Self.Name })
+	own := slices.IndexFunc(all, func(b cluster.Versioned[cluster.Ballot]) bool { return b.Value.Name == f.p.Self.Name })
 	if own < 0 {
 		return nil
 	}
@@ -122,7 +126,7 @@ func (f *facts) ballotsNoBetter() []Versioned[Ballot] {
 // this member has all that they have. The old leader has everything, so its ballot alone suffices.
 func (f *facts) hasElectionQuorum() bool {
 	c, recruits := f.view.Cohort.Value, f.ballotsNoBetter()
-	leader := slices.ContainsFunc(recruits, func(b Versioned[Ballot]) bool { return b.Value.Name == f.leader.Holder })
+	leader := slices.ContainsFunc(recruits, func(b cluster.Versioned[cluster.Ballot]) bool { return b.Value.Name == f.leader.Holder })
 	return leader || len(recruits) > 0 && len(recruits) >= len(c.Members)-c.K
 }
 
@@ -136,7 +140,7 @@ func (f *facts) operatorPrefersAnother() bool {
 	switch {
 	case !fit || to == f.p.Self.Name:
 		return false
-	case f.op.Kind == Failover:
+	case f.op.Kind == cluster.Failover:
 		return f.o.Now.Sub(f.s.Operation.At) < f.p.ReturnGrace()
 	}
 	return f.switchoverCandidateMayWin()
@@ -155,7 +159,7 @@ func (f *facts) switchoverCandidateMayWin() bool {
 		return false
 	}
 	b := f.view.Ballot(to).Value
-	return !f.isValidBallot(b) || !(Position{b.Timeline, b.LSN}).before(f.walPosition())
+	return !f.isValidBallot(b) || !(cluster.Position{Timeline: b.Timeline, LSN: b.LSN}).Before(f.walPosition())
 }
 
 // waitsForBetter reports whether this member should wait for a better candidate: a member that has
@@ -171,7 +175,7 @@ func (f *facts) waitsForBetter() bool {
 		return false
 	}
 	for _, n := range f.view.Cohort.Value.Members {
-		voted := slices.ContainsFunc(counted, func(b Versioned[Ballot]) bool { return b.Value.Name == n })
+		voted := slices.ContainsFunc(counted, func(b cluster.Versioned[cluster.Ballot]) bool { return b.Value.Name == n })
 		if !voted && n != f.leader.Holder && f.memberAlive(n) {
 			return true
 		}
@@ -202,7 +206,7 @@ func (f *facts) othersGoFirst() bool {
 // is detached. Among members with the same WAL, the one that an operator named wins.
 func (f *facts) castBallot() Action {
 	at := f.ballotPosition()
-	b := Ballot{
+	b := cluster.Ballot{
 		Name: f.p.Self.Name, Epoch: f.view.Epoch.Value.Epoch, Timeline: at.Timeline, LSN: at.LSN,
 		Replayed: f.pg.Replayed, Priority: electionPriority(f.p.Self.Priority, f.ownDefect()), FromFiles: f.pg.Received < at.LSN,
 	}
@@ -222,14 +226,14 @@ const highestPriority = 1 << 30
 // withdrawBallot returns the commit that takes this member's ballot back. It also takes back a
 // ballot whose answer was lost.
 func (f *facts) withdrawBallot() Action {
-	return f.writeBallot(Ballot{Name: f.p.Self.Name, Epoch: f.view.Epoch.Value.Epoch, Withdrawn: true})
+	return f.writeBallot(cluster.Ballot{Name: f.p.Self.Name, Epoch: f.view.Epoch.Value.Epoch, Withdrawn: true})
 }
 
-func (f *facts) writeBallot(b Ballot) Action {
-	key := KeyBallot(b.Name)
+func (f *facts) writeBallot(b cluster.Ballot) Action {
+	key := cluster.KeyBallot(b.Name)
 	return Action{Kind: ActCommit, Epoch: b.Epoch, Commit: &Commit{
 		Purpose:  CommitBallot,
-		Compares: []Compare{{KeyEpoch, f.view.Epoch.Rev}, {key, f.view.Ballot(b.Name).Rev}},
-		Writes:   []Write{{key, b}},
+		Compares: []cluster.Compare{{Key: cluster.KeyEpoch, Rev: f.view.Epoch.Rev}, {Key: key, Rev: f.view.Ballot(b.Name).Rev}},
+		Writes:   []cluster.Write{{Key: key, Record: b}},
 	}}
 }

@@ -6,16 +6,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // request asks the supervisor of the first node for an operation. It returns the refusal, which is
 // empty if the operation is pending now.
-func (w *world) request(kind OperationKind, to string) string {
-	return w.submit(Operation{ID: string(kind) + " " + to, Kind: kind, To: to, State: Pending})
+func (w *world) request(kind cluster.OperationKind, to string) string {
+	return w.submit(cluster.Operation{ID: string(kind) + " " + to, Kind: kind, To: to, State: cluster.Pending})
 }
 
-func (w *world) submit(op Operation) string {
+func (w *world) submit(op cluster.Operation) string {
 	n := w.nodes[0]
 	if refusal := ValidateOperation(n.state, n.o, n.policy, op); refusal != nil {
 		return refusal.Reason
@@ -53,25 +54,25 @@ func expectRefusal(t *testing.T, got, want string) {
 // ends by itself.
 func TestReinitsAtTheSameTime(t *testing.T) {
 	w := tellWorld(t, "born", "a", "b", "c", "d", "e")
-	expectRefusal(t, w.request(Reinit, "b"), "")
-	expectRefusal(t, w.request(Reinit, "c"), "")
-	expectRefusal(t, w.request(Reinit, "c"), "reinit of c is under way: wait for the end, or run pgvigil cancel c")
+	expectRefusal(t, w.request(cluster.Reinit, "b"), "")
+	expectRefusal(t, w.request(cluster.Reinit, "c"), "")
+	expectRefusal(t, w.request(cluster.Reinit, "c"), "reinit of c is under way: wait for the end, or run pgvigil cancel c")
 	both := func() bool { return w.isCopying("b") && w.isCopying("c") }
-	if w.run(2*Second, both); !both() {
+	if w.run(2*cluster.Second, both); !both() {
 		t.Fatal("b and c are not copied at the same time")
 	}
-	expectRefusal(t, w.request(Switchover, "b"), "b is being reinitialised: wait for the end, or run pgvigil cancel b")
-	expectRefusal(t, w.request(Switchover, "d"), "")
+	expectRefusal(t, w.request(cluster.Switchover, "b"), "b is being reinitialised: wait for the end, or run pgvigil cancel b")
+	expectRefusal(t, w.request(cluster.Switchover, "d"), "")
 	led := func() bool { return w.primary() == "d" }
-	if w.run(Second, led); !led() {
+	if w.run(cluster.Second, led); !led() {
 		t.Fatalf("%q leads, want d", w.primary())
 	}
 	if len(w.view().PendingReinits()) != 2 {
 		t.Error("the switchover waited for a reinit, or ended a reinit")
 	}
-	w.run(20*Second, func() bool { return len(w.view().PendingReinits()) == 0 })
+	w.run(20*cluster.Second, func() bool { return len(w.view().PendingReinits()) == 0 })
 	for _, name := range []string{"b", "c"} {
-		if op := w.view().Reinits.Value.Of(name); op.State != Done {
+		if op := w.view().Reinits.Value.Of(name); op.State != cluster.Done {
 			t.Errorf("%s: %s %s", op, op.State, op.Result)
 		}
 	}
@@ -81,27 +82,27 @@ func TestReinitsAtTheSameTime(t *testing.T) {
 // that cannot take over is copied at any time.
 func TestReinitOfLastStandby(t *testing.T) {
 	w := tellWorld(t, "born", "a", "b", "c")
-	expectRefusal(t, w.request(Reinit, "b"), "")
+	expectRefusal(t, w.request(cluster.Reinit, "b"), "")
 	const needed = "the cluster needs c while the data of b are replaced: wait for the end"
-	expectRefusal(t, w.request(Reinit, "c"), needed)
-	w.run(2*Second, func() bool { return w.isCopying("b") })
+	expectRefusal(t, w.request(cluster.Reinit, "c"), needed)
+	w.run(2*cluster.Second, func() bool { return w.isCopying("b") })
 	w.cancel("b")
 	w.run(2*step, nil)
-	expectRefusal(t, w.request(Reinit, "c"), needed) // the copy that has begun goes on
-	w.run(20*Second, w.healthy)
-	expectRefusal(t, w.request(Reinit, "c"), "")
+	expectRefusal(t, w.request(cluster.Reinit, "c"), needed) // the copy that has begun goes on
+	w.run(20*cluster.Second, w.healthy)
+	expectRefusal(t, w.request(cluster.Reinit, "c"), "")
 
 	w = tellWorld(t, "born; kill-host c; foreign c 4711; boot c; run 5", "a", "b", "c")
-	expectRefusal(t, w.request(Reinit, "b"), "")
-	expectRefusal(t, w.request(Reinit, "c"), "")
+	expectRefusal(t, w.request(cluster.Reinit, "b"), "")
+	expectRefusal(t, w.request(cluster.Reinit, "c"), "")
 }
 
 // Ensure min_sync standbys are left while members are copied.
 func TestReinitKeepsMinSync(t *testing.T) {
 	w := tellWorld(t, "quorum 2 2; born; run 5", "a", "b", "c", "d", "e")
-	expectRefusal(t, w.request(Reinit, "b"), "")
-	expectRefusal(t, w.request(Reinit, "c"), "")
-	expectRefusal(t, w.request(Reinit, "d"), "the cluster needs d while the data of b are replaced: wait for the end")
+	expectRefusal(t, w.request(cluster.Reinit, "b"), "")
+	expectRefusal(t, w.request(cluster.Reinit, "c"), "")
+	expectRefusal(t, w.request(cluster.Reinit, "d"), "the cluster needs d while the data of b are replaced: wait for the end")
 }
 
 // Ensure each reinit can be cancelled, and the others go on.
@@ -112,8 +113,8 @@ func TestCancelReinit(t *testing.T) {
 		t.Errorf("refused with %v, want %q", refusal, want)
 	}
 	w.cancel("b")
-	w.run(Second, nil)
-	if b, c := w.view().Reinits.Value.Of("b"), w.view().Reinits.Value.Of("c"); b.Result != "cancelled by an operator" || c.State != Pending {
+	w.run(cluster.Second, nil)
+	if b, c := w.view().Reinits.Value.Of("b"), w.view().Reinits.Value.Of("c"); b.Result != "cancelled by an operator" || c.State != cluster.Pending {
 		t.Errorf("%s is %s, %s is %s", b, b.Result, c, c.State)
 	}
 	w.cancel("")
@@ -127,7 +128,7 @@ func TestCancelReinit(t *testing.T) {
 func TestReinitFrom(t *testing.T) {
 	w := tellWorld(t, "born; clonefrom d; run 3", "a", "b", "c", "d")
 	copyTo := func(to, from string) string {
-		return w.submit(Operation{ID: "from " + from, Kind: Reinit, From: from, To: to, State: Pending})
+		return w.submit(cluster.Operation{ID: "from " + from, Kind: cluster.Reinit, From: from, To: to, State: cluster.Pending})
 	}
 	ended := func() bool { return len(w.view().PendingReinits()) == 0 }
 	expectRefusal(t, copyTo("c", "c"), "c cannot be copied: this member is to be replaced")
@@ -135,18 +136,18 @@ func TestReinitFrom(t *testing.T) {
 	for _, from := range []string{"b", "a"} {
 		expectRefusal(t, copyTo("c", from), "")
 		if from == "b" {
-			expectRefusal(t, w.request(Reinit, "b"), "the data of b are needed for the reinit of c from b: wait for the end")
+			expectRefusal(t, w.request(cluster.Reinit, "b"), "the data of b are needed for the reinit of c from b: wait for the end")
 		}
-		w.run(20*Second, ended)
+		w.run(20*cluster.Second, ended)
 		if op := w.view().Reinits.Value.Of("c"); op.Result != "cloned from "+from {
 			t.Errorf("%s: %s %s", op, op.State, op.Result)
 		}
-		w.run(20*Second, w.healthy)
+		w.run(20*cluster.Second, w.healthy)
 	}
 	expectRefusal(t, copyTo("c", "b"), "")
 	w.node("c").apart = "b"
-	w.run(100*Second, ended)
-	if op := w.view().Reinits.Value.Of("c"); op.State != Failed || !w.healthy() {
+	w.run(100*cluster.Second, ended)
+	if op := w.view().Reinits.Value.Of("c"); op.State != cluster.Failed || !w.healthy() {
 		t.Errorf("%s: %s %s", op, op.State, op.Result)
 	}
 }
@@ -154,9 +155,9 @@ func TestReinitFrom(t *testing.T) {
 // Ensure a reinit in the record of an earlier version is carried out and ends there.
 func TestReinitOfEarlierVersion(t *testing.T) {
 	w := tellWorld(t, "born", "a", "b", "c")
-	w.dcs.apply([]Write{{KeyOperation, Operation{ID: "1", Kind: Reinit, To: "b", State: Pending}}})
-	w.run(5*Second, func() bool { return w.view().Operation.Value.State != Pending })
-	if op := w.view().Operation.Value; op.State != Done || op.Result != "cloned from a" {
+	w.dcs.apply([]cluster.Write{{Key: cluster.KeyOperation, Record: cluster.Operation{ID: "1", Kind: cluster.Reinit, To: "b", State: cluster.Pending}}})
+	w.run(5*cluster.Second, func() bool { return w.view().Operation.Value.State != cluster.Pending })
+	if op := w.view().Operation.Value; op.State != cluster.Done || op.Result != "cloned from a" {
 		t.Errorf("%s: %s %s", op, op.State, op.Result)
 	}
 }

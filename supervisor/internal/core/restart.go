@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // A restart replaces the PostgreSQL servers of one or more members, one after the other. The
@@ -26,22 +28,9 @@ func (pg *Postgres) postmaster() string {
 	return strconv.Itoa(pg.PostmasterPID) + "/" + strconv.FormatInt(pg.StartedUnix, 10)
 }
 
-// String returns the restart in words, such as "restart of n1, n2".
-func (r RollingRestart) String() string {
-	return string(Restart) + " of " + strings.Join(r.members(), ", ")
-}
-
-func (r RollingRestart) members() []string {
-	names := make([]string, 0, len(r.Targets))
-	for _, t := range r.Targets {
-		names = append(names, t.Name)
-	}
-	return names
-}
-
 // isReplaced reports whether a member runs another server than the one that is to be replaced. A
 // member looks at its own server, because its record may be old.
-func (f *facts) isReplaced(t RestartTarget) bool {
+func (f *facts) isReplaced(t cluster.RestartTarget) bool {
 	now := f.view.Member(t.Name).Value.Postmaster
 	if t.Name == f.p.Self.Name {
 		now = f.pg.postmaster()
@@ -54,7 +43,7 @@ func (f *facts) isReplaced(t RestartTarget) bool {
 func (f *facts) isBack(name string) bool {
 	m := f.view.Member(name).Value
 	if name == f.leader.Holder {
-		return m.Status == StatusRunning && m.Role == RolePrimary
+		return m.Status == cluster.StatusRunning && m.Role == cluster.RolePrimary
 	}
 	if !f.isSettledStandby(m) {
 		return false
@@ -83,7 +72,7 @@ func (f *facts) memberToRestart() string {
 
 // isRestarting reports whether the pending restart waits for this member.
 func (f *facts) isRestarting() bool {
-	return f.view.Restart.Value.State == Pending && f.memberToRestart() == f.p.Self.Name
+	return f.view.Restart.Value.State == cluster.Pending && f.memberToRestart() == f.p.Self.Name
 }
 
 // restartDue reports whether this member should replace its server now. The restart waits for the
@@ -93,7 +82,7 @@ func (f *facts) restartDue() bool {
 	if f.op.ID != "" || !f.isRestarting() {
 		return false
 	}
-	i := slices.Index(r.members(), f.p.Self.Name)
+	i := slices.Index(r.Members(), f.p.Self.Name)
 	if f.isReplaced(r.Targets[i]) {
 		return false
 	}
@@ -132,9 +121,9 @@ func (f *facts) restartHandover() string { return f.view.Restart.Value.ID + "-" 
 // leader hands over to itself.
 func (f *facts) handOverToRestart() Plan {
 	r := f.view.Restart.Value
-	op := Operation{
-		ID: f.restartHandover(), Kind: Switchover, From: f.p.Self.Name, To: f.handoverCandidate(), Force: r.Force,
-		By: r.By, At: f.o.Wall, State: Pending,
+	op := cluster.Operation{
+		ID: f.restartHandover(), Kind: cluster.Switchover, From: f.p.Self.Name, To: f.handoverCandidate(), Force: r.Force,
+		By: r.By, At: f.o.Wall, State: cluster.Pending,
 	}
 	if r.InPlace {
 		op.To = f.p.Self.Name
@@ -142,26 +131,22 @@ func (f *facts) handOverToRestart() Plan {
 	return Plan{f.rewriteOperation(op)}
 }
 
-// isInPlace reports whether a handover only restarts the server of the leader, which then leads
-// again.
-func (o Operation) isInPlace() bool { return o.Kind == Switchover && o.From != "" && o.From == o.To }
-
 // leaderRestartsInPlace reports whether the leader is stopping or has stopped PostgreSQL only to
 // start it again and to lead again.
 func (f *facts) leaderRestartsInPlace() bool {
-	return f.op.isInPlace() && f.op.Begun && f.op.To == f.leader.Holder
+	return f.op.IsInPlace() && f.op.Begun && f.op.To == f.leader.Holder
 }
 
 // ownRestartFailed reports whether this member gave up its leadership for a restart in place, and
 // PostgreSQL did not start. Another member can take over at once then.
 func (f *facts) ownRestartFailed() bool {
-	restarts := f.op.isInPlace() && f.op.To == f.p.Self.Name
+	restarts := f.op.IsInPlace() && f.op.To == f.p.Self.Name
 	return restarts && f.postgresDown() && !f.mayTry(ActStart)
 }
 
 // observedRestart records when this member first saw the pending restart, or last saw its progress.
 func (s State) observedRestart(o Observation, p Policy) State {
-	if o.View.Restart.Value.State != Pending {
+	if o.View.Restart.Value.State != cluster.Pending {
 		s.Restart = OperationSeen{}
 		return s
 	}
@@ -178,21 +163,21 @@ func (s State) observedRestart(o Observation, p Policy) State {
 // closeRestart ends the pending restart when it is done or cannot go on.
 func (f *facts) closeRestart() Plan {
 	r := f.view.Restart.Value
-	if r.State != Pending {
+	if r.State != cluster.Pending {
 		return nil
 	}
 	state, result := f.restartResult()
 	switch {
-	case state == Pending:
+	case state == cluster.Pending:
 		return nil
-	case state == Done && f.needsSecondRound():
+	case state == cluster.Done && f.needsSecondRound():
 		return Plan{f.changeOperation(RestartChange(&f.view, f.secondRound()))}
 	}
 	return Plan{f.endOperation(r.Operation, state, result)}
 }
 
 // restartResult returns how the restart has ended, or Pending.
-func (f *facts) restartResult() (OperationState, string) {
+func (f *facts) restartResult() (cluster.OperationState, string) {
 	leads := f.holdsLeadership() && pgPrimary.holds(f)
 	overdue := f.isOverdue(f.s.Restart, leads) // a leader of an earlier version does not end the restart
 	next, handover := f.memberToRestart(), f.view.Operation.Value
@@ -200,15 +185,15 @@ func (f *facts) restartResult() (OperationState, string) {
 	failedStart := f.s.retryOf(ActStart)
 	switch {
 	case next == "" && (leads || overdue):
-		return Done, "PostgreSQL restarted on " + strings.Join(f.view.Restart.Value.members(), ", ")
+		return cluster.Done, "PostgreSQL restarted on " + strings.Join(f.view.Restart.Value.Members(), ", ")
 	case own && f.postgresDown() && failedStart.Failures >= startAttempts:
-		return Failed, f.afterPartOfRestart("PostgreSQL of " + next + " does not start: " + failedStart.Message)
-	case own && leads && handover.ID == f.restartHandover() && handover.State == Failed:
-		return Failed, f.afterPartOfRestart("PostgreSQL of " + next + " was not restarted: " + handover.Result)
+		return cluster.Failed, f.afterPartOfRestart("PostgreSQL of " + next + " does not start: " + failedStart.Message)
+	case own && leads && handover.ID == f.restartHandover() && handover.State == cluster.Failed:
+		return cluster.Failed, f.afterPartOfRestart("PostgreSQL of " + next + " was not restarted: " + handover.Result)
 	case next == "" || !overdue:
-		return Pending, ""
+		return cluster.Pending, ""
 	}
-	return Failed, f.afterPartOfRestart(f.restartObstacle(next))
+	return cluster.Failed, f.afterPartOfRestart(f.restartObstacle(next))
 }
 
 // startAttempts is how often a server may fail to start before the restart is given up.
@@ -256,12 +241,12 @@ func (f *facts) needsSecondRound() bool {
 	return r.From != "" && !r.Repeated && slices.ContainsFunc(r.Targets, f.waitsForRestart)
 }
 
-func (f *facts) waitsForRestart(t RestartTarget) bool {
+func (f *facts) waitsForRestart(t cluster.RestartTarget) bool {
 	return t.Name != f.leader.Holder && len(f.view.Member(t.Name).Value.PendingRestart) > 0
 }
 
 // secondRound returns the restart with the servers that have to be replaced once more.
-func (f *facts) secondRound() RollingRestart {
+func (f *facts) secondRound() cluster.RollingRestart {
 	r := f.view.Restart.Value
 	r.Repeated, r.Targets = true, slices.Clone(r.Targets)
 	for i, t := range r.Targets {
@@ -273,40 +258,27 @@ func (f *facts) secondRound() RollingRestart {
 }
 
 // RestartChange returns the transaction that writes a restart.
-func RestartChange(v *View, r RollingRestart) ([]Compare, []Write) {
-	compares, writes := []Compare{{KeyRestart, v.Restart.Rev}}, []Write{{KeyRestart, r}}
+func RestartChange(v *cluster.View, r cluster.RollingRestart) ([]cluster.Compare, []cluster.Write) {
+	compares, writes := []cluster.Compare{{Key: cluster.KeyRestart, Rev: v.Restart.Rev}}, []cluster.Write{{Key: cluster.KeyRestart, Record: r}}
 	if r.ID != v.Restart.Value.ID {
 		return keepPast(v, compares, writes)
 	}
 	return compares, writes
 }
 
-// RestartRequest says whose PostgreSQL an operator wants to restart.
-type RestartRequest struct {
-	// Members are the names of the members; empty means all members.
-	Members []string `json:"members,omitempty"`
-	// Pending leaves out the members on which no setting waits for a restart.
-	Pending bool `json:"pending,omitempty"`
-	// InPlace restarts the server of the leader without a switchover.
-	InPlace bool `json:"in_place,omitempty"`
-	// Force also restarts a standby while no other standby could take over, and the leader while
-	// poolers cannot hold clients back.
-	Force bool `json:"force,omitempty"`
-}
-
 // PlanRestart returns the restart that an operator asks for, or the reason why it is refused. The
 // argument op has the ID of the restart and says who asked for it.
-func PlanRestart(s State, o Observation, p Policy, op Operation, want RestartRequest) (RollingRestart, *Refusal) {
+func PlanRestart(s State, o Observation, p Policy, op cluster.Operation, want cluster.RestartRequest) (cluster.RollingRestart, *cluster.Refusal) {
 	return gatherFacts(s, o, p).planRestart(op, want)
 }
 
-func (f *facts) planRestart(op Operation, want RestartRequest) (RollingRestart, *Refusal) {
-	r := RollingRestart{Operation: op, InPlace: want.InPlace || len(f.view.Members) == 1}
-	r.Kind, r.State, r.Force = Restart, Pending, want.Force
+func (f *facts) planRestart(op cluster.Operation, want cluster.RestartRequest) (cluster.RollingRestart, *cluster.Refusal) {
+	r := cluster.RollingRestart{Operation: op, InPlace: want.InPlace || len(f.view.Members) == 1}
+	r.Kind, r.State, r.Force = cluster.Restart, cluster.Pending, want.Force
 	switch {
 	case !dcsReachable.holds(f):
 		return r, newRefusal("the DCS cannot be reached")
-	case f.view.Restart.Value.State == Pending:
+	case f.view.Restart.Value.State == cluster.Pending:
 		return r, newRefusal("%s is under way: wait for the end, or run pgvigil cancel", f.view.Restart.Value)
 	case !f.inForce():
 		return r, newRefusal("there is no leader")
@@ -318,12 +290,12 @@ func (f *facts) planRestart(op Operation, want RestartRequest) (RollingRestart, 
 	}
 	for _, m := range f.membersToRestart(want) {
 		if why := f.whyNotRestartable(m, r); why != "" {
-			return r, &Refusal{why}
+			return r, &cluster.Refusal{Reason: why}
 		}
 		if m.Name == f.leader.Holder {
 			r.From = m.Name
 		}
-		r.Targets = append(r.Targets, RestartTarget{m.Name, m.Postmaster})
+		r.Targets = append(r.Targets, cluster.RestartTarget{Name: m.Name, Postmaster: m.Postmaster})
 	}
 	if len(r.Targets) == 0 {
 		return r, newRefusal("no setting waits for a restart")
@@ -332,8 +304,8 @@ func (f *facts) planRestart(op Operation, want RestartRequest) (RollingRestart, 
 }
 
 // membersToRestart returns the members that a request is about.
-func (f *facts) membersToRestart(want RestartRequest) []Member {
-	var out []Member
+func (f *facts) membersToRestart(want cluster.RestartRequest) []cluster.Member {
+	var out []cluster.Member
 	for _, x := range f.view.Members {
 		m := x.Value
 		named := len(want.Members) == 0 || slices.Contains(want.Members, m.Name)
@@ -347,11 +319,11 @@ func (f *facts) membersToRestart(want RestartRequest) []Member {
 
 // whyNotRestartable returns why the server of a member cannot be restarted. It is empty if the
 // server can be restarted.
-func (f *facts) whyNotRestartable(m Member, r RollingRestart) string {
+func (f *facts) whyNotRestartable(m cluster.Member, r cluster.RollingRestart) string {
 	switch {
 	case !f.memberAlive(m.Name):
 		return fmt.Sprintf("the supervisor of %s is silent", m.Name)
-	case m.Postmaster == "" && m.Status == StatusRunning:
+	case m.Postmaster == "" && m.Status == cluster.StatusRunning:
 		return fmt.Sprintf(
 			"the supervisor of %s has an earlier version, which restarts PostgreSQL only by systemctl", m.Name,
 		)
@@ -368,8 +340,8 @@ func (f *facts) whyNotRestartable(m Member, r RollingRestart) string {
 
 // whyNoHandover returns why the leader cannot hand over to restart its server. It is empty if the
 // leader can, or if it restarts its server in place.
-func (f *facts) whyNoHandover(r RollingRestart) string {
-	fit := func(m Versioned[Member]) bool { return f.whyNotPromotable(m.Value.Name) == "" }
+func (f *facts) whyNoHandover(r cluster.RollingRestart) string {
+	fit := func(m cluster.Versioned[cluster.Member]) bool { return f.whyNotPromotable(m.Value.Name) == "" }
 	if r.InPlace || slices.ContainsFunc(f.view.Members, fit) {
 		return ""
 	}
@@ -386,7 +358,7 @@ type RestartStep struct {
 }
 
 // RestartSteps returns the parts of a restart in their order.
-func RestartSteps(v *View, r RollingRestart) []RestartStep {
+func RestartSteps(v *cluster.View, r cluster.RollingRestart) []RestartStep {
 	f := &facts{view: *v, leader: v.Leader.Value}
 	var standbys, leader []RestartStep
 	for _, t := range r.Targets {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestRestartOfOnlyMember(t *testing.T) {
 	for _, story := range []string{"run 10", "quorum 1 0; run 10", "run 10; lower a"} {
 		w := tellWorld(t, story+"; restart-postgres; run 5; primary a", "a")
-		if r := w.view().Restart.Value; r.State != Done {
+		if r := w.view().Restart.Value; r.State != cluster.Done {
 			t.Errorf("%s: %s %s: %s", story, r, r.State, r.Result)
 		}
 		if w.node("a").pg.HasHigherSettings {
@@ -28,7 +29,7 @@ func TestOneServerAtATime(t *testing.T) {
 	for _, story := range []string{"born; run 1", "quorum 1 1; born; run 1", "born; run 1; switchover c; run 5"} {
 		w := tellWorld(t, story+"; restart-postgres", "a", "b", "c", "d")
 		restarted := 0
-		w.run(20*Second, func() bool {
+		w.run(20*cluster.Second, func() bool {
 			down := 0
 			for _, n := range w.nodes {
 				if !n.pg.Running || !n.pg.Ready {
@@ -39,9 +40,9 @@ func TestOneServerAtATime(t *testing.T) {
 				t.Fatalf("%s: %d servers are down", story, down)
 			}
 			restarted = max(restarted, strings.Count(w.view().Restart.Value.Result, ","))
-			return w.view().Restart.Value.State != Pending
+			return w.view().Restart.Value.State != cluster.Pending
 		})
-		if r := w.view().Restart.Value; r.State != Done || restarted != 3 {
+		if r := w.view().Restart.Value; r.State != cluster.Done || restarted != 3 {
 			t.Errorf("%s: %s %s: %s", story, r, r.State, r.Result)
 		}
 	}
@@ -53,20 +54,20 @@ func TestCancelRestart(t *testing.T) {
 	if w.primary() != "a" {
 		t.Errorf("%q leads", w.primary())
 	}
-	if r := w.view().Restart.Value; r.State != Failed || !strings.HasPrefix(r.Result, "cancelled by an operator") {
+	if r := w.view().Restart.Value; r.State != cluster.Failed || !strings.HasPrefix(r.Result, "cancelled by an operator") {
 		t.Errorf("%s %s", r.State, r.Result)
 	}
 }
 
 // Ensure the result of a scheduled restart that is cancelled says nothing about an earlier restart.
 func TestCancelScheduledRestart(t *testing.T) {
-	v := &View{Members: []Versioned[Member]{{Rev: 1, Value: Member{Name: "a", Postmaster: "2/2"}}}}
-	v.Restart.Value = RollingRestart{
-		Operation: Operation{ID: "earlier", Kind: Restart, State: Done},
-		Targets:   []RestartTarget{{Name: "a", Postmaster: "1/1"}},
+	v := &cluster.View{Members: []cluster.Versioned[cluster.Member]{{Rev: 1, Value: cluster.Member{Name: "a", Postmaster: "2/2"}}}}
+	v.Restart.Value = cluster.RollingRestart{
+		Operation: cluster.Operation{ID: "earlier", Kind: cluster.Restart, State: cluster.Done},
+		Targets:   []cluster.RestartTarget{{Name: "a", Postmaster: "1/1"}},
 	}
-	v.Schedule.Value.Operations = []ScheduledOperation{
-		{Operation: Operation{ID: "later", Kind: Restart, State: Scheduled}},
+	v.Schedule.Value.Operations = []cluster.ScheduledOperation{
+		{Operation: cluster.Operation{ID: "later", Kind: cluster.Restart, State: cluster.Scheduled}},
 	}
 	op, refusal := CancelOperation(v, "later", "anna")
 	if refusal != nil || op.Result != "cancelled by anna" {
@@ -77,7 +78,7 @@ func TestCancelScheduledRestart(t *testing.T) {
 // Ensure a request cannot fill the DCS by naming the same members again and again.
 func TestScheduledRestartNamesMembersOnce(t *testing.T) {
 	n := tellWorld(t, "born; run 1", "a", "b").node("a")
-	x := ScheduledOperation{Operation: Operation{ID: "x", Kind: Restart}, Due: n.o.Wall}
+	x := cluster.ScheduledOperation{Operation: cluster.Operation{ID: "x", Kind: cluster.Restart}, Due: n.o.Wall}
 	x.Restart.Members = []string{"a", "b", "a"}
 	_, refusal := AddToSchedule(n.state, n.o, n.policy, x)
 	if refusal == nil || !strings.Contains(refusal.Reason, "more than once") {

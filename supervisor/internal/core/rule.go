@@ -2,13 +2,12 @@
 
 package core
 
-// RuleID names a rule forever. Numbers go in steps of ten and are never used again.
-type RuleID string
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 
 // rule is one row of the table. If all conditions in the list when hold, the rule applies, and the
 // function then returns the plan.
 type rule struct {
-	id   RuleID
+	id   cluster.RuleID
 	when []literal
 	then func(*facts) Plan
 	// emits lists the actions that the function then may return, in addition to the actions that
@@ -20,7 +19,7 @@ type rule struct {
 	climbs bool
 }
 
-func newRule(id RuleID, when []literal, then func(*facts) Plan, emits []ActionKind, why string) rule {
+func newRule(id cluster.RuleID, when []literal, then func(*facts) Plan, emits []ActionKind, why string) rule {
 	return rule{id: id, when: when, then: then, emits: emits, why: why}
 }
 

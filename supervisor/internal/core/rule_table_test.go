@@ -7,15 +7,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Ensure rule ids are well formed, ascend within a section, and are unique. Ensure every rule has a
 // sentence.
 func TestRuleIDs(t *testing.T) {
 	form := regexp.MustCompile(`^[A-Z]-\d\d\d$`)
-	seen := map[RuleID]bool{}
+	seen := map[cluster.RuleID]bool{}
 	for _, s := range allSections() {
-		last := RuleID("")
+		last := cluster.RuleID("")
 		for _, r := range s.rules {
 			if !form.MatchString(string(r.id)) || seen[r.id] || r.id <= last {
 				t.Errorf("section %s: id %s is malformed, repeated or out of order", s.name, r.id)
@@ -102,7 +104,7 @@ func TestPromotionOnlyUnderLeadership(t *testing.T) {
 			}
 		}
 	}
-	before := func(id RuleID) []literal {
+	before := func(id cluster.RuleID) []literal {
 		var ls []literal
 		for _, r := range holderRules().rules {
 			if r.id == id {
@@ -122,7 +124,7 @@ func TestPromotionOnlyUnderLeadership(t *testing.T) {
 }
 
 // promotingRule returns the first rule that promotes a PostgreSQL that was not promoted before.
-func promotingRule(t *testing.T) RuleID {
+func promotingRule(t *testing.T) cluster.RuleID {
 	t.Helper()
 	for _, r := range holderRules().rules {
 		fresh := !slices.ContainsFunc(

@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // withLeaderDuties combines the regular work of a leader with the actions of a rule.
 func withLeaderDuties(more func(*facts) Plan) func(*facts) Plan {
@@ -57,7 +61,7 @@ func holderRules() section {
 			"Leading: an operator asked for a handover. The supervisor reads the DCS again first, because its view "+
 				"is older than its own last write."),
 		newRule("P-060", []literal{is(pgPrimary), is(handoverRequested), is(handoverImpossible)}, withLeaderDuties(func(f *facts) Plan {
-			return Plan{f.endOperation(f.op, Failed, f.handoverBlocker())}
+			return Plan{f.endOperation(f.op, cluster.Failed, f.handoverBlocker())}
 		}), leaderActionsAnd(),
 			"Leading: the requested handover is not possible. The result of the operation says why."),
 		newRule("P-070", []literal{is(pgPrimary), is(handoverRequested), not(checkpointed)}, withLeaderDuties(func(f *facts) Plan {
@@ -65,7 +69,7 @@ func holderRules() section {
 		}), leaderActionsAnd(ActCheckpoint),
 			"Leading: PostgreSQL makes a checkpoint before the handover, so that the shutdown is short."),
 		newRule("P-075", []literal{is(pgPrimary), is(handoverRequested), is(poolerStuck)}, withLeaderDuties(func(f *facts) Plan {
-			return Plan{f.endOperation(f.op, Failed, f.poolerStuck())}
+			return Plan{f.endOperation(f.op, cluster.Failed, f.poolerStuck())}
 		}), leaderActions,
 			"Leading: a pooler cannot hold clients back, so the supervisor cancels the handover."),
 		newRule("P-077", []literal{is(pgPrimary), is(handoverRequested), is(caughtUp), not(handoverBegun)}, withLeaderDuties(func(f *facts) Plan {
@@ -211,6 +215,6 @@ func applyChangedSettings(f *facts) Plan { return f.applySettings() }
 
 // reservedTimeline returns the timeline number for the promotion: the one that this epoch reserved,
 // or at least the next one after the current timeline.
-func (f *facts) reservedTimeline() Timeline {
+func (f *facts) reservedTimeline() cluster.Timeline {
 	return max(f.pg.Timeline+1, f.s.Hold.Record.Reserved)
 }

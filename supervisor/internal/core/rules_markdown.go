@@ -5,6 +5,8 @@ package core
 import (
 	"fmt"
 	"strings"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // SectionDoc describes a section of the rule table for people.
@@ -17,10 +19,10 @@ type SectionDoc struct {
 
 // RuleDoc describes a rule for people. In a section, the first rule whose conditions hold applies.
 type RuleDoc struct {
-	ID    RuleID       `json:"id"`
-	When  []string     `json:"when"`
-	Emits []ActionKind `json:"emits"`
-	Why   string       `json:"why"`
+	ID    cluster.RuleID `json:"id"`
+	When  []string       `json:"when"`
+	Emits []ActionKind   `json:"emits"`
+	Why   string         `json:"why"`
 }
 
 // RulesBySection returns the rule table as data.

@@ -2,7 +2,11 @@
 
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // copyMember copies the data directory of another member.
 func copyMember(replace bool) func(*facts) Plan {
@@ -22,7 +26,7 @@ func (f *facts) copySource() *Peer {
 	}
 	for _, x := range f.view.Members {
 		m := x.Value
-		if m.hasTag("clonefrom") && m.Name != f.p.Self.Name && f.isSettledStandby(m) {
+		if m.HasTag("clonefrom") && m.Name != f.p.Self.Name && f.isSettledStandby(m) {
 			return f.asSource(m)
 		}
 	}
@@ -40,8 +44,8 @@ func (f *facts) requestedSource() *Peer {
 
 // isSettledStandby reports whether a standby streams the leader's own history and has nothing else
 // to do.
-func (f *facts) isSettledStandby(m Member) bool {
-	running := m.Status == StatusRunning && m.Role == RoleStandby
+func (f *facts) isSettledStandby(m cluster.Member) bool {
+	running := m.Status == cluster.StatusRunning && m.Role == cluster.RoleStandby
 	if !running || !f.memberAlive(m.Name) || m.Job != "" {
 		return false
 	}

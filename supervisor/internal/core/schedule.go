@@ -4,8 +4,8 @@ package core
 
 import (
 	"fmt"
-	"slices"
-	"strings"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // A scheduled operation waits in a record of its own. When it is due, the leader requests it. One
@@ -14,76 +14,21 @@ import (
 //
 // Only the beginning depends on the wall clock. From then on, the operation is like any other one.
 
-const (
-	// mostScheduled limits how many operations can wait for their time.
-	mostScheduled = 20
-	// endedInSchedule is how many missed and cancelled operations stay in the schedule.
-	endedInSchedule = 10
-)
-
-// String returns the operation in words, such as "restart of n1, n2".
-func (x ScheduledOperation) String() string {
-	switch {
-	case x.Kind != Restart:
-		return x.Operation.String()
-	case len(x.Restart.Members) > 0:
-		return "restart of " + strings.Join(x.Restart.Members, ", ")
-	case x.Restart.Pending:
-		return "restart where a setting waits for it"
-	}
-	return "restart of all members"
-}
-
-// Waiting returns the operations that wait for their time.
-func (s Schedule) Waiting() []ScheduledOperation {
-	return slices.DeleteFunc(slices.Clone(s.Operations), func(x ScheduledOperation) bool {
-		return x.State != Scheduled
-	})
-}
-
-// find returns the waiting operation with an ID. It is zero if there is none.
-func (s Schedule) find(id string) ScheduledOperation {
-	for _, x := range s.Waiting() {
-		if x.ID == id {
-			return x
-		}
-	}
-	return ScheduledOperation{}
-}
-
-// without returns the schedule without an operation.
-func (s Schedule) without(id string) Schedule {
-	hasID := func(x ScheduledOperation) bool { return x.ID == id }
-	return Schedule{slices.DeleteFunc(slices.Clone(s.Operations), hasID)}
-}
-
-// with returns the schedule with a new or changed operation at the end. It forgets the oldest
-// operations that were missed or cancelled.
-func (s Schedule) with(x ScheduledOperation) Schedule {
-	out := s.without(x.ID)
-	out.Operations = append(out.Operations, x)
-	for len(out.Operations)-len(out.Waiting()) > endedInSchedule {
-		i := slices.IndexFunc(out.Operations, func(x ScheduledOperation) bool { return x.State != Scheduled })
-		out.Operations = slices.Delete(out.Operations, i, i+1)
-	}
-	return out
-}
-
 // ScheduleChange returns the transaction that writes a schedule.
-func ScheduleChange(v *View, s Schedule) ([]Compare, []Write) {
-	return []Compare{{KeySchedule, v.Schedule.Rev}}, []Write{{KeySchedule, s}}
+func ScheduleChange(v *cluster.View, s cluster.Schedule) ([]cluster.Compare, []cluster.Write) {
+	return []cluster.Compare{{Key: cluster.KeySchedule, Rev: v.Schedule.Rev}}, []cluster.Write{{Key: cluster.KeySchedule, Record: s}}
 }
 
 // AddToSchedule returns the schedule with one more operation, or the reason why the operation is
 // refused.
-func AddToSchedule(s State, o Observation, p Policy, x ScheduledOperation) (Schedule, *Refusal) {
+func AddToSchedule(s State, o Observation, p Policy, x cluster.ScheduledOperation) (cluster.Schedule, *cluster.Refusal) {
 	f := gatherFacts(s, o, p)
 	old := f.view.Schedule.Value
-	x.State = Scheduled
+	x.State = cluster.Scheduled
 	switch {
 	case !dcsReachable.holds(f):
 		return old, newRefusal("the DCS cannot be reached")
-	case x.Kind != Switchover && x.Kind != Restart:
+	case x.Kind != cluster.Switchover && x.Kind != cluster.Restart:
 		return old, newRefusal("a %s cannot be scheduled", x.Kind)
 	case x.Due < o.Wall:
 		return old, newRefusal("the time of the operation is over already")
@@ -97,7 +42,7 @@ func AddToSchedule(s State, o Observation, p Policy, x ScheduledOperation) (Sche
 			return old, newRefusal("there is no member %s", name)
 		}
 	}
-	return old.with(x), nil
+	return old.With(x), nil
 }
 
 // beginScheduled requests the first scheduled operation that is due, or records that it was missed.
@@ -112,18 +57,18 @@ func (f *facts) beginScheduled() Plan {
 		}
 		compares, writes, refusal := f.requestNow(x)
 		if f.o.Wall >= x.Until {
-			x.State, x.Result = Missed, missedResult(refusal)
-			return Plan{f.changeOperation(ScheduleChange(&f.view, schedule.with(x)))}
+			x.State, x.Result = cluster.Missed, missedResult(refusal)
+			return Plan{f.changeOperation(ScheduleChange(&f.view, schedule.With(x)))}
 		}
 		if refusal == nil {
-			c, w := ScheduleChange(&f.view, schedule.without(x.ID))
+			c, w := ScheduleChange(&f.view, schedule.Without(x.ID))
 			return Plan{f.changeOperation(append(compares, c...), append(writes, w...))}
 		}
 	}
 	return nil
 }
 
-func missedResult(refusal *Refusal) string {
+func missedResult(refusal *cluster.Refusal) string {
 	if refusal == nil {
 		return "no leader could begin the operation in time"
 	}
@@ -132,13 +77,13 @@ func missedResult(refusal *Refusal) string {
 
 // requestNow returns the transaction that requests a scheduled operation, or the reason why the
 // operation cannot begin now.
-func (f *facts) requestNow(x ScheduledOperation) ([]Compare, []Write, *Refusal) {
+func (f *facts) requestNow(x cluster.ScheduledOperation) ([]cluster.Compare, []cluster.Write, *cluster.Refusal) {
 	if clusterPaused.holds(f) {
 		return nil, nil, newRefusal("the cluster was paused")
 	}
 	op := x.Operation
-	op.State = Pending
-	if op.Kind == Restart {
+	op.State = cluster.Pending
+	if op.Kind == cluster.Restart {
 		r, refusal := f.planRestart(op, x.Restart)
 		if refusal != nil {
 			return nil, nil, refusal
@@ -154,15 +99,18 @@ func (f *facts) requestNow(x ScheduledOperation) ([]Compare, []Write, *Refusal) 
 }
 
 // scheduledToCancel returns the only operation that waits for its time.
-func (v *View) scheduledToCancel() (Operation, *Refusal) {
+func scheduledToCancel(v *cluster.View) (cluster.Operation, *cluster.Refusal) {
 	waiting := v.Schedule.Value.Waiting()
 	switch len(waiting) {
 	case 0:
-		return Operation{}, newRefusal("no operation is pending")
+		return cluster.Operation{}, newRefusal("no operation is pending")
 	case 1:
 		return waiting[0].Operation, nil
 	}
-	return Operation{}, &Refusal{fmt.Sprintf(
+	return cluster.Operation{}, &cluster.Refusal{Reason: fmt.Sprintf(
 		"%d operations are scheduled: name one by its ID, as in pgvigil cancel %s", len(waiting), waiting[0].ID,
 	)}
 }
+
+// mostScheduled limits how many operations can wait for their time.
+const mostScheduled = 20

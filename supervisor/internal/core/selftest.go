@@ -5,15 +5,17 @@ package core
 import (
 	"fmt"
 	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // SelfTest is the result of trying what clients and the next failover need: new connections and
 // writes to the disks. The zero value means that nothing is known.
 type SelfTest struct {
 	// At is when the test began. PostmasterPID is the server that was tested.
-	At            Instant
+	At            cluster.Instant
 	PostmasterPID int
-	Defect        Defect
+	Defect        cluster.Defect
 	// RestartCures says that a restart of PostgreSQL removes the defect.
 	RestartCures bool
 	// Overloaded says that PostgreSQL has more clients than it can accept.
@@ -22,20 +24,10 @@ type SelfTest struct {
 	Failed     []FailedSince
 }
 
-// FailedConnection says that a member cannot connect to the PostgreSQL of another member.
-type FailedConnection struct {
-	// Name and Postmaster identify the server. The failure says nothing about a later server.
-	Name       string `json:"name"`
-	Postmaster string `json:"postmaster"`
-	Why        string `json:"why"`
-	// Blocked says that the TCP connection itself fails, so that it would fail for any client.
-	Blocked bool `json:"blocked,omitempty"`
-}
-
 // FailedSince is a connection that has failed in every self-test since an instant.
 type FailedSince struct {
-	FailedConnection
-	Since Instant
+	cluster.FailedConnection
+	Since cluster.Instant
 }
 
 // SelfTestRequest says what the next self-test should try.
@@ -62,12 +54,12 @@ func NextSelfTest(s State, o Observation, p Policy) (SelfTestRequest, bool) {
 		if m.Name == p.Self.Name || !f.memberAlive(m.Name) {
 			continue
 		}
-		r.Thorough = r.Thorough || m.failedConnectionTo(p.Self.Name, f.pg.postmaster).Blocked
-		if m.Status == StatusRunning && !m.Detached { // a member that has voted may keep standbys out
+		r.Thorough = r.Thorough || m.FailedConnectionTo(p.Self.Name, f.pg.postmaster).Blocked
+		if m.Status == cluster.StatusRunning && !m.Detached { // a member that has voted may keep standbys out
 			r.Peers = append(r.Peers, Peer{Name: m.Name, Host: m.Host, Port: m.Port})
 		}
 	}
-	return r, f.pg.Status == StatusRunning && f.view.Patroni.Key == ""
+	return r, f.pg.Status == cluster.StatusRunning && f.view.Patroni.Key == ""
 }
 
 // SelfTestIsAwaited reports whether the leader waits for a new self-test of this member.
@@ -91,7 +83,7 @@ func SelfTestWarnings(s State, o Observation, p Policy) []string {
 
 // selfTest returns the last self-test if it is about the running server.
 func (f *facts) selfTest() SelfTest {
-	if f.pg.Status != StatusRunning || f.o.SelfTest.PostmasterPID != f.pg.PostmasterPID {
+	if f.pg.Status != cluster.StatusRunning || f.o.SelfTest.PostmasterPID != f.pg.PostmasterPID {
 		return SelfTest{}
 	}
 	return f.o.SelfTest
@@ -100,11 +92,11 @@ func (f *facts) selfTest() SelfTest {
 // stillFails reports whether a failed connection is about a server that still runs.
 func (f *facts) stillFails(c FailedSince) bool {
 	m := f.view.Member(c.Name).Value
-	return m.Status == StatusRunning && m.Postmaster == c.Postmaster && f.memberAlive(c.Name)
+	return m.Status == cluster.StatusRunning && m.Postmaster == c.Postmaster && f.memberAlive(c.Name)
 }
 
 // failedConnections returns Member.CannotConnect of this member.
-func (f *facts) failedConnections() (out []FailedConnection) {
+func (f *facts) failedConnections() (out []cluster.FailedConnection) {
 	for _, c := range f.selfTest().Failed {
 		if f.stillFails(c) {
 			out = append(out, c.FailedConnection)
@@ -115,26 +107,15 @@ func (f *facts) failedConnections() (out []FailedConnection) {
 
 // isBlockedFrom reports whether this host cannot connect to the PostgreSQL of a member, while another
 // host can. If none can, that PostgreSQL has a defect or too many clients, and no host would serve better.
-func (f *facts) isBlockedFrom(server Member) bool {
-	if !slices.ContainsFunc(f.failedConnections(), func(c FailedConnection) bool { return c.Name == server.Name && c.Blocked }) {
+func (f *facts) isBlockedFrom(server cluster.Member) bool {
+	if !slices.ContainsFunc(f.failedConnections(), func(c cluster.FailedConnection) bool { return c.Name == server.Name && c.Blocked }) {
 		return false
 	}
-	return slices.ContainsFunc(f.view.Members, func(x Versioned[Member]) bool {
+	return slices.ContainsFunc(f.view.Members, func(x cluster.Versioned[cluster.Member]) bool {
 		m := x.Value
 		tests := m.Name != f.p.Self.Name && m.Streaming && f.memberAlive(m.Name)
-		return tests && !m.failedConnectionTo(server.Name, func() string { return server.Postmaster }).Blocked
+		return tests && !m.FailedConnectionTo(server.Name, func() string { return server.Postmaster }).Blocked
 	})
-}
-
-// failedConnectionTo returns why this member cannot connect to the present server of another
-// member. It is zero if no such failure is known.
-func (m Member) failedConnectionTo(name string, postmaster func() string) FailedConnection {
-	for _, c := range m.CannotConnect {
-		if c.Name == name && c.Postmaster == postmaster() {
-			return c
-		}
-	}
-	return FailedConnection{}
 }
 
 // objectionTo returns why the self-tests speak against a member as the next primary. It is empty if
@@ -146,7 +127,7 @@ func (f *facts) objectionTo(name string) string {
 	}
 	for _, x := range f.view.Members {
 		m := x.Value
-		c := m.failedConnectionTo(name, func() string { return candidate.Postmaster })
+		c := m.FailedConnectionTo(name, func() string { return candidate.Postmaster })
 		// A standby that cannot reach the leader either must not keep all others from leading.
 		needed := !m.NoFailover && (m.Streaming || m.Name == f.leader.Holder)
 		if c.Name != "" && needed && f.memberAlive(m.Name) {
@@ -158,15 +139,15 @@ func (f *facts) objectionTo(name string) string {
 
 // SwitchoverObjection returns why the self-tests speak against a switchover. It is empty if they do
 // not. The next self-tests may withdraw an objection, for example after a network was repaired.
-func SwitchoverObjection(s State, o Observation, p Policy, op Operation) string {
+func SwitchoverObjection(s State, o Observation, p Policy, op cluster.Operation) string {
 	return gatherFacts(s, o, p).switchoverObjection(op)
 }
 
 // switchoverObjection objects to a switchover without a named candidate only if there is an
 // objection to every member that could take over. A failover is the operator's way past objections.
-func (f *facts) switchoverObjection(op Operation) (why string) {
+func (f *facts) switchoverObjection(op cluster.Operation) (why string) {
 	switch {
-	case op.Kind != Switchover || op.Begun || op.isInPlace():
+	case op.Kind != cluster.Switchover || op.Begun || op.IsInPlace():
 		return ""
 	case op.To != "":
 		return f.objectionTo(op.To)

@@ -6,22 +6,26 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // handoverAsked reports whether a switchover is pending, or a failover while the leader is alive.
-func (f *facts) handoverAsked() bool { return f.op.Kind == Switchover || f.op.Kind == Failover }
+func (f *facts) handoverAsked() bool {
+	return f.op.Kind == cluster.Switchover || f.op.Kind == cluster.Failover
+}
 
 // handoverBlocker returns why the pending handover cannot happen. It is empty while the handover
 // can happen.
 func (f *facts) handoverBlocker() string {
 	switch {
-	case f.op.Kind == Switchover && f.op.From != "" && f.op.From != f.p.Self.Name:
+	case f.op.Kind == cluster.Switchover && f.op.From != "" && f.op.From != f.p.Self.Name:
 		return fmt.Sprintf("the leader is %s, not %s", f.p.Self.Name, f.op.From)
-	case f.op.To == f.p.Self.Name && !f.op.isInPlace():
+	case f.op.To == f.p.Self.Name && !f.op.IsInPlace():
 		return fmt.Sprintf("%s leads already", f.op.To)
 	case f.s.Operation.At != 0 && f.o.Now.Sub(f.s.Operation.At) >= f.p.OperationTimeout():
 		return "the candidate did not catch up in time"
-	case f.op.isInPlace():
+	case f.op.IsInPlace():
 		return ""
 	case f.op.To == "" && f.handoverCandidate() == "":
 		return "no member can take over"
@@ -57,7 +61,7 @@ func (f *facts) whyNotPromotable(name string) string {
 		return fmt.Sprintf("%s is tagged nofailover", name)
 	case m.Value.CannotFence:
 		return fmt.Sprintf("the supervisor of %s cannot fence PostgreSQL: pgvigil list says why", name)
-	case m.Value.Status != StatusRunning || m.Value.Role != RoleStandby:
+	case m.Value.Status != cluster.StatusRunning || m.Value.Role != cluster.RoleStandby:
 		return fmt.Sprintf("%s is not a running standby", name)
 	case m.Value.Closed:
 		return fmt.Sprintf("PostgreSQL of %s accepts no connections", name)
@@ -103,7 +107,7 @@ func (f *facts) handoverCandidates() []standing {
 // handoverPatience is how long the stop of PostgreSQL in a handover may make no progress. No backend has written for
 // seconds by then, and the standbys have everything. If PostgreSQL is killed after that, it only
 // needs a crash recovery later. A longer wait would leave the clients without a primary.
-const handoverPatience = 5 * Second
+const handoverPatience = 5 * cluster.Second
 
 // handoverSlack is how far behind the candidate may be when the primary stops. It receives the rest
 // during the stop.
@@ -111,7 +115,7 @@ const handoverSlack = 1 << 20
 
 // closestAfter is how long the replay of the candidate must not have come closer before a greater
 // distance is enough. Under a steady load, it may never come within handoverSlack.
-const closestAfter = 3 * Second
+const closestAfter = 3 * cluster.Second
 
 // candidateCaughtUp reports whether the candidate streams, is at most a megabyte behind, and has
 // little left to replay. A leader that hands over to itself needs no other member. It is false while
@@ -120,11 +124,11 @@ func (f *facts) candidateCaughtUp() bool {
 	switch {
 	case f.objectionToCandidate() != "":
 		return false
-	case f.op.isInPlace(), f.streamsUnseen(f.handoverCandidate()):
+	case f.op.IsInPlace(), f.streamsUnseen(f.handoverCandidate()):
 		return true
 	}
 	s := f.senderTo(f.handoverCandidate())
-	lag := f.pg.LSN.bytesPast(s.Replay)
+	lag := f.pg.LSN.BytesPast(s.Replay)
 	replayed := lag <= handoverSlack || lag <= replayedSoon && f.hasLasted(f.s.Operation.At, closestAfter)
 	return s.State == "streaming" && s.Flush+handoverSlack >= f.pg.LSN && replayed
 }

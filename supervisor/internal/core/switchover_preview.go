@@ -2,7 +2,11 @@
 
 package core
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+)
 
 // Forecast describes what a switchover would do now. Making a forecast changes nothing.
 type Forecast struct {
@@ -33,7 +37,7 @@ type Unfit struct{ Name, Why string }
 
 // PreviewSwitchover returns what the leader would do if an operator asked for a switchover. Other
 // members refuse, because only the leader knows.
-func PreviewSwitchover(s State, o Observation, p Policy, op Operation) (Forecast, *Refusal) {
+func PreviewSwitchover(s State, o Observation, p Policy, op cluster.Operation) (Forecast, *cluster.Refusal) {
 	if refusal := ValidateOperation(s, o, p, op); refusal != nil {
 		return Forecast{Blocker: refusal.Reason}, nil
 	}
@@ -56,15 +60,7 @@ func PreviewSwitchover(s State, o Observation, p Policy, op Operation) (Forecast
 	if sender := f.senderTo(to); out.Blocker == "" && sender.State != "streaming" && !f.streamsUnseen(to) {
 		out.Blocker = to + " does not stream from " + p.Self.Name
 	} else if out.Blocker == "" {
-		out.ReceiveLag, out.ReplayLag = f.pg.LSN.bytesPast(sender.Flush), f.pg.LSN.bytesPast(sender.Replay)
+		out.ReceiveLag, out.ReplayLag = f.pg.LSN.BytesPast(sender.Flush), f.pg.LSN.BytesPast(sender.Replay)
 	}
 	return out, nil
-}
-
-// bytesPast returns how many bytes l is ahead of another position. It returns 0 if l is not ahead.
-func (l LSN) bytesPast(other LSN) uint64 {
-	if l <= other {
-		return 0
-	}
-	return uint64(l - other)
 }

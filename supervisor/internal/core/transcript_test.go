@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
@@ -183,12 +184,12 @@ func (w *world) perform(c []string) error {
 		w.dcs.rev++
 	case "force":
 		w.dcs.apply(
-			[]Write{{KeyOperation, Operation{ID: "to " + c[1], Kind: Failover, To: c[1], Force: true, State: Pending}}},
+			[]cluster.Write{{Key: cluster.KeyOperation, Record: cluster.Operation{ID: "to " + c[1], Kind: cluster.Failover, To: c[1], Force: true, State: cluster.Pending}}},
 		)
 	case "dcs":
 		w.dcs.down = c[1] == "down"
 	case "pause", "resume":
-		w.dcs.apply([]Write{{KeyConfig, Config{Paused: c[0] == "pause"}}})
+		w.dcs.apply([]cluster.Write{{Key: cluster.KeyConfig, Record: cluster.Config{Paused: c[0] == "pause"}}})
 	case "restart-postgres":
 		w.askRestart(c[1:])
 	case "schedule":
@@ -202,12 +203,12 @@ func (w *world) perform(c []string) error {
 			w.say("epoch %d, leader %s: %s", h.Value.Epoch, h.Value.Leader, h.Value.Cause)
 		}
 	default:
-		kind := OperationKind(c[0])
-		if !slices.Contains(OperationKinds(), kind) {
+		kind := cluster.OperationKind(c[0])
+		if !slices.Contains(cluster.OperationKinds(), kind) {
 			return w.inflict(c[0], w.node(c[1]))
 		}
 		to, forced := strings.TrimPrefix(c[1], "any"), len(c) > 2 && c[2] == "forced"
-		w.ask(Operation{ID: strings.Join(c[:2], " "), Kind: kind, To: to, State: Pending, Force: forced})
+		w.ask(cluster.Operation{ID: strings.Join(c[:2], " "), Kind: kind, To: to, State: cluster.Pending, Force: forced})
 	}
 	return nil
 }
@@ -230,7 +231,7 @@ func (w *world) arrange(c []string) (known bool, err error) {
 	case "suspect-after":
 		ms, err := strconv.Atoi(c[1])
 		for _, n := range w.nodes {
-			n.policy.SuspectAfter = Span(ms) * Millisecond
+			n.policy.SuspectAfter = cluster.Span(ms) * cluster.Millisecond
 		}
 		return true, err
 	case "failsafe":
@@ -238,7 +239,7 @@ func (w *world) arrange(c []string) (known bool, err error) {
 			n.policy.Failsafe = true
 		}
 	case "patroni":
-		w.patroni = Patroni{Key: "/patroni/leader", Leader: strings.TrimPrefix(c[1], "nobody")}
+		w.patroni = cluster.Patroni{Key: "/patroni/leader", Leader: strings.TrimPrefix(c[1], "nobody")}
 		w.dcs.rev++
 	case "routers":
 		for _, n := range w.nodes {
@@ -265,7 +266,7 @@ func (w *world) arrange(c []string) (known bool, err error) {
 
 // ask writes an operation to the DCS as a supervisor would, or returns why the operation has to
 // wait.
-func (w *world) ask(op Operation) {
+func (w *world) ask(op cluster.Operation) {
 	if _, refused := InTheWay(w.view(), op); refused != nil {
 		w.say("refused: %s", refused.Reason)
 		return
@@ -276,7 +277,7 @@ func (w *world) ask(op Operation) {
 
 // askRestart requests a restart as the first running supervisor would.
 func (w *world) askRestart(args []string) {
-	var want RestartRequest
+	var want cluster.RestartRequest
 	for _, arg := range args {
 		switch arg {
 		case "in-place":
@@ -291,7 +292,7 @@ func (w *world) askRestart(args []string) {
 	}
 	i := slices.IndexFunc(w.nodes, func(n *node) bool { return n.up && !n.frozen })
 	n := w.nodes[i]
-	r, refused := PlanRestart(n.state, n.o, n.policy, Operation{ID: fmt.Sprint("restart at ", w.now)}, want)
+	r, refused := PlanRestart(n.state, n.o, n.policy, cluster.Operation{ID: fmt.Sprint("restart at ", w.now)}, want)
 	if refused != nil {
 		w.say("refused: %s", refused.Reason)
 		return
@@ -306,10 +307,10 @@ func (w *world) schedule(c []string) error {
 	if _, err := fmt.Sscan(c[2]+" "+c[3], &in, &window); err != nil {
 		return err
 	}
-	x := ScheduledOperation{Operation: Operation{ID: strings.Join(c, " "), Kind: OperationKind(c[0]), To: c[1]}}
-	x.Due = int64(w.now) + in*int64(Second)
-	x.Until = x.Due + window*int64(Second)
-	if x.Kind == Restart {
+	x := cluster.ScheduledOperation{Operation: cluster.Operation{ID: strings.Join(c, " "), Kind: cluster.OperationKind(c[0]), To: c[1]}}
+	x.Due = int64(w.now) + in*int64(cluster.Second)
+	x.Until = x.Due + window*int64(cluster.Second)
+	if x.Kind == cluster.Restart {
 		x.To, x.Restart.Members = "", c[1:2]
 	}
 	n := w.nodes[0]
@@ -347,10 +348,10 @@ func (w *world) await(c []string) error {
 		return err
 	}
 	if c[0] == "run" {
-		w.run(Span(seconds*float64(Second)), nil)
+		w.run(cluster.Span(seconds*float64(cluster.Second)), nil)
 		return nil
 	}
-	w.run(Span(seconds*float64(Second)), w.healthy)
+	w.run(cluster.Span(seconds*float64(cluster.Second)), w.healthy)
 	if !w.healthy() {
 		return fmt.Errorf("not healthy in time")
 	}
@@ -437,7 +438,7 @@ func (w *world) damage(what string, n *node) error {
 	case "lose-tail":
 		n.kill()
 		n.pg.WAL.End -= 1000
-		n.state.Reached = Position{} // the supervisor had not seen the write yet
+		n.state.Reached = cluster.Position{} // the supervisor had not seen the write yet
 	case "smart-stop":
 		n.pg.Stopping = true
 	case "stop":
@@ -477,7 +478,7 @@ func (n *node) setProperty(what string) error {
 	case "unclean":
 		n.unclean = true
 	case "slow":
-		n.slow = 100 * Second
+		n.slow = 100 * cluster.Second
 	case "fast":
 		n.slow = 0
 	case "linger":
@@ -493,24 +494,24 @@ func (n *node) setProperty(what string) error {
 }
 
 func (w *world) show() {
-	if c := fetch[Cohort](w.dcs, KeyCohort).Value; len(c.Members) > 0 {
+	if c := fetch[cluster.Cohort](w.dcs, cluster.KeyCohort).Value; len(c.Members) > 0 {
 		w.say("cohort of epoch %d: %s, k %d", c.Epoch, strings.Join(c.Members, " "), c.K)
 	}
-	if c := fetch[Cohort](w.dcs, KeyCohort).Value; len(c.Candidates) > 0 {
+	if c := fetch[cluster.Cohort](w.dcs, cluster.KeyCohort).Value; len(c.Candidates) > 0 {
 		w.say("candidates of epoch %d: %s", c.Epoch, strings.Join(c.Candidates, " "))
 	}
-	l := fetch[Leader](w.dcs, KeyLeader).Value
+	l := fetch[cluster.Leader](w.dcs, cluster.KeyLeader).Value
 	w.say("epoch %d, leader %s, released %t", l.Epoch, l.Holder, l.Released)
-	if op := fetch[Operation](w.dcs, KeyOperation).Value; op.ID != "" {
+	if op := fetch[cluster.Operation](w.dcs, cluster.KeyOperation).Value; op.ID != "" {
 		w.say("%s: %s %s", op, op.State, op.Result)
 	}
-	for _, op := range fetch[Reinits](w.dcs, KeyReinits).Value.Operations {
+	for _, op := range fetch[cluster.Reinits](w.dcs, cluster.KeyReinits).Value.Operations {
 		w.say("%s: %s %s", op, op.State, op.Result)
 	}
-	if r := fetch[RollingRestart](w.dcs, KeyRestart).Value; r.ID != "" {
+	if r := fetch[cluster.RollingRestart](w.dcs, cluster.KeyRestart).Value; r.ID != "" {
 		w.say("%s: %s %s", r, r.State, r.Result)
 	}
-	for _, x := range fetch[Schedule](w.dcs, KeySchedule).Value.Operations {
+	for _, x := range fetch[cluster.Schedule](w.dcs, cluster.KeySchedule).Value.Operations {
 		w.say("%s: %s %s", x, x.State, x.Result)
 	}
 	for _, n := range w.nodes {

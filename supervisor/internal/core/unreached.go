@@ -5,13 +5,15 @@ package core
 import (
 	"fmt"
 	"slices"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Unreached is another member whose REST interface has not accepted a connection from this host
 // since an instant.
 type Unreached struct {
 	Name  string
-	Since Instant
+	Since cluster.Instant
 }
 
 // observedUnreached records since when other members have been alive although their REST interfaces
@@ -91,8 +93,8 @@ func (f *facts) unreachedOperation() string { return fmt.Sprintf("unreached-%d",
 
 // requestHandover requests a switchover to a member that load balancers find.
 func (f *facts) requestHandover() Plan {
-	return Plan{f.rewriteOperation(Operation{
-		ID: f.unreachedOperation(), Kind: Switchover, From: f.p.Self.Name, To: f.reachedSuccessor(),
-		By: "pgvigil", At: f.o.Wall, State: Pending,
+	return Plan{f.rewriteOperation(cluster.Operation{
+		ID: f.unreachedOperation(), Kind: cluster.Switchover, From: f.p.Self.Name, To: f.reachedSuccessor(),
+		By: "pgvigil", At: f.o.Wall, State: cluster.Pending,
 	})}
 }

@@ -5,6 +5,8 @@ package core
 import (
 	"slices"
 	"strings"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // wroteCohort records that a cohort record of this member is in the DCS. Without a positive answer
@@ -12,14 +14,14 @@ import (
 // the same record may have caused it.
 func (s State) wroteCohort(c Committed) State {
 	if c.Outcome == OutcomeDone {
-		s.Cohort, s.CohortSent = *c.Cohort, Cohort{}
+		s.Cohort, s.CohortSent = *c.Cohort, cluster.Cohort{}
 	}
 	return s
 }
 
 // observedOwn reads this member's own records in the DCS. The argument first is true once, when
 // this process has just made sure that the records are its own.
-func (s State) observedOwn(v *View, p Policy, first bool) State {
+func (s State) observedOwn(v *cluster.View, p Policy, first bool) State {
 	if first {
 		s = s.recallProgress(v, p)
 	}
@@ -32,16 +34,16 @@ func (s State) observedOwn(v *View, p Policy, first bool) State {
 
 // recallProgress reads from the DCS how far the WAL of this member once was. The disk may be an
 // older copy. Then this member may lack WAL, and may have voted without knowing it.
-func (s State) recallProgress(v *View, p Policy) State {
+func (s State) recallProgress(v *cluster.View, p Policy) State {
 	m, own := v.Member(p.Self.Name).Value, v.Ballot(p.Self.Name)
 	s.MustReach = furthestPosition(
 		s.MustReach,
 		m.MustReach,
-		Position{m.Timeline, m.LSN},
-		Position{own.Value.Timeline, own.Value.LSN},
+		cluster.Position{Timeline: m.Timeline, LSN: m.LSN},
+		cluster.Position{Timeline: own.Value.Timeline, LSN: own.Value.LSN},
 	)
 	if l := v.Leader.Value; l.Holder == p.Self.Name {
-		s.MustReach = furthestPosition(s.MustReach, Position{l.Timeline, l.LSN})
+		s.MustReach = furthestPosition(s.MustReach, cluster.Position{Timeline: l.Timeline, LSN: l.LSN})
 	}
 	// With asynchronous durability, an older disk does not matter: the members compare their WAL.
 	olderDisk := m.Beat > s.Beat && hasQuorumDurability(v)
@@ -57,7 +59,7 @@ func (s State) recallProgress(v *View, p Policy) State {
 }
 
 // adoptVote records a vote of this member that is in the DCS but not on this disk.
-func (s State) adoptVote(v *View, own Versioned[Ballot]) State {
+func (s State) adoptVote(v *cluster.View, own cluster.Versioned[cluster.Ballot]) State {
 	b := own.Value
 	counts := b.Epoch != 0 && b.Epoch == v.Epoch.Value.Epoch && !b.Withdrawn
 	if counts && s.Voted != b.Epoch {
@@ -68,7 +70,7 @@ func (s State) adoptVote(v *View, own Versioned[Ballot]) State {
 
 // followVote forgets the vote when the epoch is over or the ballot is withdrawn. Until then, it
 // records when this member first saw its ballot in the DCS.
-func (s State) followVote(v *View, own Versioned[Ballot]) State {
+func (s State) followVote(v *cluster.View, own cluster.Versioned[cluster.Ballot]) State {
 	b := own.Value
 	withdrawn := b.Epoch == s.Voted && b.Withdrawn && own.Rev > s.VotedRev
 	over := s.Voted < v.Epoch.Value.Epoch || withdrawn
@@ -93,16 +95,16 @@ func (s State) observedComplete(o Observation, p Policy) State {
 	if !pgKnown.holds(f) || !pgStandby.holds(f) || !f.hasReleasedWAL() {
 		return s
 	}
-	if !f.walPosition().before(s.MustReach) {
+	if !f.walPosition().Before(s.MustReach) {
 		return s.lackingNothing()
 	}
 	return s
 }
 
 // furthestPosition returns the position that is furthest ahead.
-func furthestPosition(first Position, more ...Position) Position {
+func furthestPosition(first cluster.Position, more ...cluster.Position) cluster.Position {
 	for _, p := range more {
-		if first.before(p) {
+		if first.Before(p) {
 			first = p
 		}
 	}
@@ -114,7 +116,7 @@ func furthestPosition(first Position, more ...Position) Position {
 func (s State) observedCohort(o Observation, p Policy) State {
 	if s.Hold.Epoch == 0 {
 		s.LedSince, s.Synced, s.AloneSince, s.Unflushed = 0, nil, 0, Unflushed{}
-		s.Cohort, s.CohortSent, s.SyncRequested, s.SyncProven = Cohort{}, Cohort{}, SyncSet{}, SyncSet{}
+		s.Cohort, s.CohortSent, s.SyncRequested, s.SyncProven = cluster.Cohort{}, cluster.Cohort{}, SyncSet{}, SyncSet{}
 		return s
 	}
 	if s.LedSince == 0 {
@@ -124,7 +126,7 @@ func (s State) observedCohort(o Observation, p Policy) State {
 	if v != nil && v.Revision >= s.LastCommit && v.Cohort.Value.Epoch == s.Hold.Epoch {
 		s.Cohort = v.Cohort.Value
 		if sameCohort(s.Cohort, s.CohortSent) {
-			s.CohortSent = Cohort{}
+			s.CohortSent = cluster.Cohort{}
 		}
 	}
 	s.Synced = s.stillSynced(o, p)
@@ -144,7 +146,7 @@ func (s State) observedSettled(o Observation) State {
 	if pg == nil || telling || pg.At < s.LastJobEnd {
 		return s
 	}
-	openPrimary := pg.Status == StatusRunning && pg.Role == RolePrimary
+	openPrimary := pg.Status == cluster.StatusRunning && pg.Role == cluster.RolePrimary
 	if openPrimary && pg.SyncSettled && pg.SyncNames == s.SyncRequested.String() {
 		s.SyncProven = s.SyncRequested
 	}

@@ -5,6 +5,8 @@ package core
 import (
 	"slices"
 	"strings"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // updateState updates the state with what the observation proves. It decides nothing.
@@ -97,7 +99,9 @@ func (s State) recordSuccess(f Finished) State {
 
 // retryDelay returns the pause after n failures: 0.5 s after the first one, then twice as long each
 // time, 30 s at most.
-func retryDelay(n int) Span { return min(500*Millisecond<<min(n-1, 10), 30*Second) }
+func retryDelay(n int) cluster.Span {
+	return min(500*cluster.Millisecond<<min(n-1, 10), 30*cluster.Second)
+}
 
 // retryAtOnce returns the retries without the pause of one kind of action. The message of the last
 // failure remains until the action succeeds.
@@ -140,7 +144,7 @@ func (s State) recordCommit(c Committed, p Policy) State {
 }
 
 // wroteLeader records that this member's leader record is in the DCS.
-func (s State) wroteLeader(l Leader, c Committed, p Policy) State {
+func (s State) wroteLeader(l cluster.Leader, c Committed, p Policy) State {
 	if l.Released {
 		s.Hold = Hold{}
 		return s
@@ -165,10 +169,10 @@ func (s State) withLeadership(h Hold) State {
 }
 
 // newHold returns the leadership that is proven by a leader record of this member.
-func newHold(l Leader, epochRev, leaderRev Revision, p Policy) Hold {
+func newHold(l cluster.Leader, epochRev, leaderRev cluster.Revision, p Policy) Hold {
 	return Hold{
 		Epoch: l.Epoch, EpochRev: epochRev, LeaderRev: leaderRev, Record: l, RenewedAt: l.SentAt,
-		Deadline: l.SentAt.Add(l.TTL.shorterByDrift(p.DriftPPM)), Indefinite: l.Paused,
+		Deadline: l.SentAt.Add(l.TTL.ShorterByDrift(p.DriftPPM)), Indefinite: l.Paused,
 	}
 }
 
@@ -179,25 +183,25 @@ func (s State) observedPostgres(o Observation) State {
 	if pg == nil {
 		return s
 	}
-	down := pg.Status == StatusStopped || pg.Status == StatusCrashed
+	down := pg.Status == cluster.StatusStopped || pg.Status == cluster.StatusCrashed
 	if down {
-		s.LastPosition = Position{Timeline: pg.Timeline, LSN: pg.LSN}
+		s.LastPosition = cluster.Position{Timeline: pg.Timeline, LSN: pg.LSN}
 		s.Applied, s.SyncProven = "", SyncSet{} // the next server may be started with other settings
 	}
-	s.HungSince = trueSince(pg.Status == StatusHung, s.HungSince, o.Now)
+	s.HungSince = trueSince(pg.Status == cluster.StatusHung, s.HungSince, o.Now)
 	s.PositionUnknownSince = trueSince(hidesPosition(pg), s.PositionUnknownSince, o.Now)
 	s.LeftoversSince = trueSince(down && !pg.Empty, s.LeftoversSince, o.Now)
 	s.EndUnknownSince = trueSince(pg.Empty && pg.LSN == 0, s.EndUnknownSince, o.Now)
-	if pg.Status == StatusRunning && pg.At >= s.LastJobEnd && o.Job == nil {
+	if pg.Status == cluster.StatusRunning && pg.At >= s.LastJobEnd && o.Job == nil {
 		s.EndedInPause = false // if PostgreSQL ends now, somebody else has ended it
-		s.EndedPrimary = s.EndedPrimary && pg.Role != RolePrimary
+		s.EndedPrimary = s.EndedPrimary && pg.Role != cluster.RolePrimary
 	}
 	return s.observedEarlyCrash(o).observedWritable(o)
 }
 
 // startProof is how long a standby must run after its start, so that a later crash is not the
 // start's failure.
-const startProof = 10 * Second
+const startProof = 10 * cluster.Second
 
 // observedEarlyCrash counts crashes of a standby soon after its start. A start can succeed, and
 // PostgreSQL then crashes each time it replays a certain record. From the second crash on, there is
@@ -208,7 +212,7 @@ func (s State) observedEarlyCrash(o Observation) State {
 	case s.StartedAt == 0, o.Job != nil, pg.At < s.LastJobEnd:
 	case o.Now.Sub(s.StartedAt) >= startProof:
 		s.StartedAt, s.EarlyCrashes = 0, 0
-	case pg.Status == StatusCrashed && pg.Role == RoleStandby:
+	case pg.Status == cluster.StatusCrashed && pg.Role == cluster.RoleStandby:
 		s.StartedAt, s.EarlyCrashes = 0, s.EarlyCrashes+1
 		if again := s.EarlyCrashes - 1; again > 0 {
 			s.Retries = append(s.Retries, Retry{
@@ -222,7 +226,7 @@ func (s State) observedEarlyCrash(o Observation) State {
 
 // trueSince returns the instant since which a condition has been true, or 0 if the condition is
 // false.
-func trueSince(holds bool, before, now Instant) Instant {
+func trueSince(holds bool, before, now cluster.Instant) cluster.Instant {
 	switch {
 	case !holds:
 		return 0
@@ -235,7 +239,7 @@ func trueSince(holds bool, before, now Instant) Instant {
 // observedWritable records whether PostgreSQL may be writable.
 func (s State) observedWritable(o Observation) State {
 	pg := o.Postgres
-	if pg.Status == StatusRunning && pg.Role == RolePrimary {
+	if pg.Status == cluster.StatusRunning && pg.Role == cluster.RolePrimary {
 		s.Writable = true
 		if s.Hold.Epoch != 0 && !pg.FellShort {
 			s.WalEpoch = s.Hold.Epoch
@@ -247,7 +251,7 @@ func (s State) observedWritable(o Observation) State {
 	if promoting || pg.At < s.LastJobEnd {
 		return s // the report does not show the result of the promotion
 	}
-	stillStandby := pg.Role == RoleStandby && pg.PostmasterPID != s.PromotedPID
+	stillStandby := pg.Role == cluster.RoleStandby && pg.PostmasterPID != s.PromotedPID
 	if pg.Empty || stillStandby {
 		s.Writable, s.PromotedPID = false, 0
 	}
@@ -258,12 +262,12 @@ func (s State) observedWritable(o Observation) State {
 // session, so that its position is not known.
 func hidesPosition(pg *Postgres) bool {
 	switch pg.Status {
-	case StatusHung:
-		return pg.Role != RolePrimary
-	case StatusStarting:
-		return pg.Role != RolePrimary && !pg.Closed
-	case StatusRunning:
-		return pg.Role == RoleUnknown || pg.Role == RoleStandby && pg.Closed
+	case cluster.StatusHung:
+		return pg.Role != cluster.RolePrimary
+	case cluster.StatusStarting:
+		return pg.Role != cluster.RolePrimary && !pg.Closed
+	case cluster.StatusRunning:
+		return pg.Role == cluster.RoleUnknown || pg.Role == cluster.RoleStandby && pg.Closed
 	}
 	return false
 }
@@ -295,7 +299,7 @@ func (s State) observedView(o Observation, p Policy) State {
 }
 
 // seenMembers keeps for each member record the instant of its last change.
-func seenMembers(old []MemberSeen, v *View, p Policy) []MemberSeen {
+func seenMembers(old []MemberSeen, v *cluster.View, p Policy) []MemberSeen {
 	seen := make([]MemberSeen, 0, len(v.Members))
 	for _, m := range v.Members {
 		i := slices.IndexFunc(old, func(x MemberSeen) bool { return x.Name == m.Value.Name })
@@ -314,7 +318,7 @@ func seenMembers(old []MemberSeen, v *View, p Policy) []MemberSeen {
 
 // observedHold compares the leader record in the DCS with the leadership that this member
 // remembers.
-func (s State) observedHold(v *View, p Policy) State {
+func (s State) observedHold(v *cluster.View, p Policy) State {
 	if v.Revision < max(s.Hold.LeaderRev, s.LastCommit) {
 		return s // the view is older than this member's own last write
 	}
@@ -350,7 +354,7 @@ func (s State) observedResume(o Observation, p Policy) State {
 	}
 	if s.Hold.Indefinite && !o.View.Config.Value.Paused {
 		s.Hold.Indefinite = false
-		s.Hold.Deadline = o.Now.Add(s.Hold.Record.TTL.shorterByDrift(p.DriftPPM))
+		s.Hold.Deadline = o.Now.Add(s.Hold.Record.TTL.ShorterByDrift(p.DriftPPM))
 		s = s.awaitNewReport(o)
 	}
 	return s
@@ -360,7 +364,7 @@ func (s State) observedResume(o Observation, p Policy) State {
 // PostgreSQL in a pause just before somebody resumed the cluster or asked for another leader. This
 // member must not give up its leadership then.
 func (s State) awaitNewReport(o Observation) State {
-	if o.Postgres != nil && slices.Contains([]Status{StatusStopped, StatusCrashed}, o.Postgres.Status) {
+	if o.Postgres != nil && slices.Contains([]cluster.Status{cluster.StatusStopped, cluster.StatusCrashed}, o.Postgres.Status) {
 		s.LastJobEnd = max(s.LastJobEnd, o.Now)
 	}
 	return s
@@ -371,7 +375,7 @@ func (s State) awaitNewReport(o Observation) State {
 // lost, so this member does not know how long others wait.
 func (s State) observedTTL(o Observation, p Policy) State {
 	if h := s.Hold; h.Epoch != 0 && !h.Indefinite && p.TTL < h.Record.TTL {
-		s.Hold.Deadline = min(h.Deadline, o.Now.Add(p.TTL.shorterByDrift(p.DriftPPM)))
+		s.Hold.Deadline = min(h.Deadline, o.Now.Add(p.TTL.ShorterByDrift(p.DriftPPM)))
 	}
 	return s
 }
@@ -380,7 +384,7 @@ func (s State) observedTTL(o Observation, p Policy) State {
 func (s State) observedOperation(o Observation) State {
 	op := o.View.Operation.Value
 	switch {
-	case op.State != Pending:
+	case op.State != cluster.Pending:
 		s.Operation = OperationSeen{}
 	case op.ID != s.Operation.ID:
 		s.Operation = OperationSeen{ID: op.ID, At: o.Now}
@@ -416,7 +420,7 @@ func (s State) observedLadder(o Observation, p Policy) State {
 		s.Applied = ""
 	}
 	pg := o.Postgres
-	running := pg != nil && pg.Status == StatusRunning
+	running := pg != nil && pg.Status == cluster.StatusRunning
 	if o.Job != nil || !running || !leaderOpen(s, o, p) {
 		s.Ladder.Since = o.Now
 		return s
@@ -439,7 +443,7 @@ func (s State) observedLadder(o Observation, p Policy) State {
 	}
 	// After a keepalive, the receiver's End is only what the leader has sent so far.
 	hasAll := caughtUp && pg.Receiver.End != 0 && pg.LSN >= pg.Receiver.End
-	if hasAll && !(Position{pg.Timeline, pg.LSN}).before(furthestPosition(s.MustReach, s.Held)) {
+	if hasAll && !(cluster.Position{Timeline: pg.Timeline, LSN: pg.LSN}).Before(furthestPosition(s.MustReach, s.Held)) {
 		return s.lackingNothing()
 	}
 	return s
@@ -447,11 +451,11 @@ func (s State) observedLadder(o Observation, p Policy) State {
 
 // lackingNothing records that the data has all WAL that this member ever acknowledged.
 func (s State) lackingNothing() State {
-	s.MayLackWAL, s.MustReach, s.Held = false, Position{}, Position{}
+	s.MayLackWAL, s.MustReach, s.Held = false, cluster.Position{}, cluster.Position{}
 	return s
 }
 
 // receivesWAL reports whether a standby receives WAL.
 func receivesWAL(pg *Postgres) bool {
-	return pg.Role == RoleStandby && pg.Receiver != nil && pg.Receiver.Status == "streaming"
+	return pg.Role == cluster.RoleStandby && pg.Receiver != nil && pg.Receiver.Status == "streaming"
 }

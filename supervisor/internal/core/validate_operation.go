@@ -5,19 +5,17 @@ package core
 import (
 	"cmp"
 	"fmt"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
-// Refusal is why a request was not taken: one sentence for the operator.
-type Refusal struct{ Reason string }
-
-// Error returns the reason.
-func (r *Refusal) Error() string { return r.Reason }
-
-func newRefusal(format string, args ...any) *Refusal { return &Refusal{fmt.Sprintf(format, args...)} }
+func newRefusal(format string, args ...any) *cluster.Refusal {
+	return &cluster.Refusal{Reason: fmt.Sprintf(format, args...)}
+}
 
 // ValidateOperation checks a request against what is known now. It returns nil, or the reason why
 // the operation would fail.
-func ValidateOperation(s State, o Observation, p Policy, op Operation) *Refusal {
+func ValidateOperation(s State, o Observation, p Policy, op cluster.Operation) *cluster.Refusal {
 	f := gatherFacts(s, o, p)
 	if !dcsReachable.holds(f) {
 		return newRefusal("the DCS cannot be reached")
@@ -30,17 +28,17 @@ func ValidateOperation(s State, o Observation, p Policy, op Operation) *Refusal 
 		return newRefusal("there is no member %s", op.To)
 	}
 	switch op.Kind {
-	case Switchover:
+	case cluster.Switchover:
 		return cmp.Or(f.admitSwitchover(op), asRefusal(f.switchoverObjection(op)))
-	case Failover:
+	case cluster.Failover:
 		return f.admitFailover(op)
-	case Reinit:
+	case cluster.Reinit:
 		return f.admitReinit(op)
 	}
 	return newRefusal("unknown operation %q", op.Kind)
 }
 
-func (f *facts) admitSwitchover(op Operation) *Refusal {
+func (f *facts) admitSwitchover(op cluster.Operation) *cluster.Refusal {
 	switch {
 	case !LeadershipInForce(f.s, f.o, f.p):
 		return newRefusal("there is no leader to hand over; use failover")
@@ -61,7 +59,7 @@ func (f *facts) admitSwitchover(op Operation) *Refusal {
 	return newRefusal("no member can take over")
 }
 
-func (f *facts) admitFailover(op Operation) *Refusal {
+func (f *facts) admitFailover(op cluster.Operation) *cluster.Refusal {
 	led := LeadershipInForce(f.s, f.o, f.p) && !f.leaderStoppedInPause()
 	switch {
 	case op.To == "":
@@ -78,13 +76,13 @@ func (f *facts) admitFailover(op Operation) *Refusal {
 // The leader then keeps its leadership until an operator names another member or the same one.
 func (f *facts) leaderStoppedInPause() bool {
 	m := f.view.Member(f.leader.Holder).Value
-	return f.leader.Paused && (m.Status == StatusStopped || m.Status == StatusCrashed)
+	return f.leader.Paused && (m.Status == cluster.StatusStopped || m.Status == cluster.StatusCrashed)
 }
 
 // whyNotElectable returns why a member cannot take over while there is no leader. It is empty if
 // the member can take over. Its PostgreSQL need not run, because the supervisor can start it. Its
 // PostgreSQL may also be a primary that somebody started manually.
-func (f *facts) whyNotElectable(op Operation) string {
+func (f *facts) whyNotElectable(op cluster.Operation) string {
 	m := f.view.Member(op.To).Value
 	switch {
 	case !f.memberAlive(op.To):
@@ -101,7 +99,7 @@ func (f *facts) whyNotElectable(op Operation) string {
 	return ""
 }
 
-func (f *facts) admitReinit(op Operation) *Refusal {
+func (f *facts) admitReinit(op cluster.Operation) *cluster.Refusal {
 	switch {
 	case op.To == "":
 		return newRefusal("name the member to reinitialise")
@@ -139,7 +137,7 @@ func (f *facts) whyNotCopied(name, to string) string {
 
 // neededAsSource refuses to replace the data of a member that an operator wants to be copied to
 // another one.
-func (f *facts) neededAsSource(name string) *Refusal {
+func (f *facts) neededAsSource(name string) *cluster.Refusal {
 	for _, op := range f.view.PendingReinits() {
 		if op.From == name {
 			return newRefusal("the data of %s are needed for the %s: wait for the end", name, op)
@@ -148,9 +146,9 @@ func (f *facts) neededAsSource(name string) *Refusal {
 	return nil
 }
 
-func asRefusal(why string) *Refusal {
+func asRefusal(why string) *cluster.Refusal {
 	if why == "" {
 		return nil
 	}
-	return &Refusal{why}
+	return &cluster.Refusal{Reason: why}
 }

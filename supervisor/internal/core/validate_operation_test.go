@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -39,7 +40,7 @@ func TestAdmitFailover(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			op := Operation{ID: "1", Kind: Failover, To: c.candidate, Force: c.force, State: Pending}
+			op := cluster.Operation{ID: "1", Kind: cluster.Failover, To: c.candidate, Force: c.force, State: cluster.Pending}
 			n := w.node(c.candidate)
 			if !n.up {
 				n = w.node("b")
@@ -59,7 +60,7 @@ func TestAdmitFailover(t *testing.T) {
 				t.Fatalf("%s leads already", c.candidate)
 			}
 			w.ask(op)
-			if w.run(20*Second, leads); !leads() {
+			if w.run(20*cluster.Second, leads); !leads() {
 				t.Errorf("%s does not lead but says %s", c.candidate, n.rule)
 			}
 		})

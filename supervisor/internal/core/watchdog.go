@@ -2,16 +2,18 @@
 
 package core
 
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+
 // These results of WatchdogUntil are not deadlines.
 const (
 	// StopWatchdog stops the device.
-	StopWatchdog Instant = 0
+	StopWatchdog cluster.Instant = 0
 	// StarveWatchdog leaves the device armed and does not feed it, so that it resets the host.
-	StarveWatchdog Instant = 1
+	StarveWatchdog cluster.Instant = 1
 )
 
 // IsWatchdogDeadline reports whether a result of WatchdogUntil is a deadline.
-func IsWatchdogDeadline(until Instant) bool { return until > StarveWatchdog }
+func IsWatchdogDeadline(until cluster.Instant) bool { return until > StarveWatchdog }
 
 // WatchdogUntil returns until when the watchdog may be fed:
 //
@@ -22,7 +24,7 @@ func IsWatchdogDeadline(until Instant) bool { return until > StarveWatchdog }
 //     expire because the cluster is paused
 //
 // The argument s is the state that Decide returned for o.
-func WatchdogUntil(s State, o Observation, p Policy) Instant {
+func WatchdogUntil(s State, o Observation, p Policy) cluster.Instant {
 	f := gatherFacts(s, o, p)
 	switch {
 	case s.Hold.Indefinite:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
@@ -21,7 +22,7 @@ type arrived struct {
 // fit, commits wait for fewer, but never for fewer than least.
 func (w *world) makeQuorum(k, least int) {
 	for _, n := range w.nodes {
-		n.policy.Quorum, n.policy.SyncStandbys, n.policy.MinSync, n.policy.SuspectAfter = true, k, least, 800*Millisecond
+		n.policy.Quorum, n.policy.SyncStandbys, n.policy.MinSync, n.policy.SuspectAfter = true, k, least, 800*cluster.Millisecond
 	}
 }
 
@@ -41,7 +42,7 @@ func (w *world) speak() {
 		}
 		b.SentAt = w.now
 		for _, m := range w.nodes {
-			if m != n && w.passes(n, m) && (w.now/Instant(step))%20 == 0 {
+			if m != n && w.passes(n, m) && (w.now/cluster.Instant(step))%20 == 0 {
 				w.answer(m, n)
 				h := m.ears.of(n.name)
 				old := h.Heartbeat
@@ -67,7 +68,7 @@ func (w *world) answer(m, n *node) {
 
 // alone wakes a leader whose heartbeats have not been answered for a while.
 func (n *node) alone(w *world) {
-	var last Instant
+	var last cluster.Instant
 	for _, h := range n.ears.heard {
 		last = max(last, h.Answered)
 	}
@@ -183,7 +184,7 @@ func (w *world) checkQuorum() {
 
 // settledQuorum reports whether both the cohort record and PostgreSQL ask for all standbys.
 func (w *world) settledQuorum() bool {
-	c := fetch[Cohort](w.dcs, KeyCohort).Value
+	c := fetch[cluster.Cohort](w.dcs, cluster.KeyCohort).Value
 	p := w.node(w.primary())
 	names := pgmodel.ParseSyncNames(p.pg.SyncNames)
 	return len(c.Members) == len(w.nodes) && c.K == p.policy.SyncStandbys && names.K == c.K && len(names.Names) == len(w.nodes)-1

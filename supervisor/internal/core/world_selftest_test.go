@@ -3,6 +3,7 @@
 package core_test
 
 import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -53,19 +54,19 @@ func (n *node) setDefect(what string) bool {
 // the leader waits for it.
 func (w *world) selfTest(n *node) SelfTest {
 	d := n.defects
-	if d.untested || w.now.Sub(n.o.SelfTest.At) < 3*Second && !SelfTestIsAwaited(n.state, n.o) {
+	if d.untested || w.now.Sub(n.o.SelfTest.At) < 3*cluster.Second && !SelfTestIsAwaited(n.state, n.o) {
 		return n.o.SelfTest
 	}
 	test := SelfTest{At: w.now, PostmasterPID: n.pg.PID, Overloaded: d.overloaded}
 	switch {
 	case d.brokenDisk:
-		test.Defect = Defect{DefectDisk, "a write fails"}
+		test.Defect = cluster.Defect{Cause: cluster.DefectDisk, Detail: "a write fails"}
 	case d.loginsFailOf == n.pg.PID, d.brokenAsPrimary && n.pg.Primary:
-		test.Defect, test.RestartCures = Defect{DefectLogin, "a new login fails"}, true
+		test.Defect, test.RestartCures = cluster.Defect{Cause: cluster.DefectLogin, Detail: "a new login fails"}, true
 	}
 	for _, m := range w.nodes {
 		if m != n && (m.defects.walled || d.walledIn) {
-			c := FailedConnection{m.name, w.view().Member(m.name).Value.Postmaster, "no answer", true}
+			c := cluster.FailedConnection{Name: m.name, Postmaster: w.view().Member(m.name).Value.Postmaster, Why: "no answer", Blocked: true}
 			test.Failed = append(test.Failed, FailedSince{c, w.now})
 		}
 	}

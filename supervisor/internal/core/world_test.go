@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
@@ -16,7 +17,7 @@ import (
 // the DCS and PostgreSQL. The simulator has the same model of PostgreSQL. One step is ten
 // milliseconds. Every run is deterministic.
 type world struct {
-	now   Instant
+	now   cluster.Instant
 	dcs   register
 	nodes []*node
 	out   strings.Builder
@@ -30,21 +31,21 @@ type world struct {
 	acked pgmodel.WAL
 	// histories counts the database systems and timelines that have begun.
 	histories int
-	patroni   Patroni
+	patroni   cluster.Patroni
 }
 
-const step = 10 * Millisecond
+const step = 10 * cluster.Millisecond
 
 // register models the DCS.
 type register struct {
 	down bool
-	rev  Revision
+	rev  cluster.Revision
 	keys map[string]entry
 }
 
 type entry struct {
-	record Record
-	rev    Revision
+	record cluster.Record
+	rev    cluster.Revision
 }
 
 // node is one member.
@@ -53,11 +54,11 @@ type node struct {
 	policy Policy
 	state  State
 	o      Observation
-	wake   Instant
-	rule   RuleID
+	wake   cluster.Instant
+	rule   cluster.RuleID
 	pg     pgmodel.Server
-	plugin pgmodel.Plugin // of PostgreSQL
-	armed  Instant        // when the deadman kills PostgreSQL
+	plugin pgmodel.Plugin  // of PostgreSQL
+	armed  cluster.Instant // when the deadman kills PostgreSQL
 	job    *running
 	// up says that the host runs. frozen says that its supervisor is suspended. cut says that the
 	// host is disconnected from all others and from the DCS. With loseAnswers, the DCS applies the
@@ -85,7 +86,7 @@ type node struct {
 	// unclean says that every stop of PostgreSQL ends as a crash.
 	unclean bool
 	// slow is how long each long action takes, if not 0. workDone counts the progress of such actions.
-	slow     Span
+	slow     cluster.Span
 	workDone uint64
 	// locked says that the standby accepts no connections until it is started with a leader as its
 	// upstream.
@@ -95,9 +96,9 @@ type node struct {
 	// lost. gone says that the supervisor has ended and the host refuses connections to it.
 	deaf, mute, gone bool
 	// blockedSince says since when a firewall has blocked health checks of this host; 0 is not at all.
-	blockedSince Instant
+	blockedSince cluster.Instant
 	// streamed is when WAL last arrived.
-	streamed Instant
+	streamed cluster.Instant
 	ears     arrived
 	boots    int
 	// pools says that the node has a pooler. stuck is the reason why the pooler cannot hold clients
@@ -110,11 +111,11 @@ type node struct {
 
 type running struct {
 	action Action
-	ends   Instant
+	ends   cluster.Instant
 }
 
 func newWorld(names ...string) *world {
-	w := &world{dcs: register{keys: map[string]entry{}}, now: Instant(Second)}
+	w := &world{dcs: register{keys: map[string]entry{}}, now: cluster.Instant(cluster.Second)}
 	for i, name := range names {
 		n := &node{name: name, up: true, policy: Policy{
 			Self: Self{
@@ -126,7 +127,7 @@ func newWorld(names ...string) *world {
 				Port:     5432,
 				Priority: 1,
 			},
-			TTL: 3 * Second, DriftPPM: 10_000, MaximumLag: 1 << 20, StopPatience: 2 * Second, StartTimeout: 60 * Second,
+			TTL: 3 * cluster.Second, DriftPPM: 10_000, MaximumLag: 1 << 20, StopPatience: 2 * cluster.Second, StartTimeout: 60 * cluster.Second,
 			Reclone: true,
 		}}
 		n.pg.PID = 100 * (i + 1)
@@ -141,7 +142,7 @@ func (w *world) node(name string) *node {
 }
 
 // run advances the clock for a while, or until a condition holds.
-func (w *world) run(d Span, until func() bool) {
+func (w *world) run(d cluster.Span, until func() bool) {
 	for end := w.now.Add(d); w.now < end; {
 		w.now = w.now.Add(step)
 		for _, n := range w.nodes {
@@ -287,7 +288,7 @@ func (w *world) execute(n *node, a Action) {
 func (w *world) begin(n *node, a Action) {
 	n.job = &running{action: a, ends: w.now.Add(duration(a.Kind))}
 	if n.lingers && a.Kind == ActStop {
-		n.job.ends = w.now.Add(Second)
+		n.job.ends = w.now.Add(cluster.Second)
 		n.shutDown()
 	}
 	if n.slow != 0 && a.Kind != ActApply && a.Kind != ActFollow && a.Kind != ActDetach {
@@ -312,16 +313,16 @@ func (w *world) routed(n *node, r Routes) {
 	}
 }
 
-func duration(k ActionKind) Span {
+func duration(k ActionKind) cluster.Span {
 	switch k {
 	case ActPromote:
-		return 50 * Millisecond
+		return 50 * cluster.Millisecond
 	case ActStart:
-		return 200 * Millisecond
+		return 200 * cluster.Millisecond
 	case ActBootstrap, ActClone, ActRewind:
-		return Second
+		return cluster.Second
 	}
-	return 100 * Millisecond
+	return 100 * cluster.Millisecond
 }
 
 // commit applies a transaction at once. The node gets the answer at its next tick, unless answers
@@ -334,7 +335,7 @@ func (w *world) commit(n *node, c *Commit) {
 		done.Conflict = true
 	default:
 		if takesOver(c) {
-			w.patroni = Patroni{} // the transaction takes Patroni's leader key
+			w.patroni = cluster.Patroni{} // the transaction takes Patroni's leader key
 		}
 		done.Outcome, done.Revision = OutcomeDone, w.dcs.apply(c.Writes)
 		if n.loseAnswers {
@@ -346,24 +347,24 @@ func (w *world) commit(n *node, c *Commit) {
 
 // takesOver reports whether a transaction begins a new epoch.
 func takesOver(c *Commit) bool {
-	return slices.ContainsFunc(c.Writes, func(w Write) bool { return w.Key == KeyEpoch })
+	return slices.ContainsFunc(c.Writes, func(w cluster.Write) bool { return w.Key == cluster.KeyEpoch })
 }
 
-func (r *register) holds(cs []Compare) bool {
-	return !slices.ContainsFunc(cs, func(c Compare) bool { return r.keys[c.Key].rev != c.Rev })
+func (r *register) holds(cs []cluster.Compare) bool {
+	return !slices.ContainsFunc(cs, func(c cluster.Compare) bool { return r.keys[c.Key].rev != c.Rev })
 }
 
 // lastHistory returns the history record of the highest epoch.
-func (r *register) lastHistory() (last History) {
+func (r *register) lastHistory() (last cluster.History) {
 	for _, e := range r.keys {
-		if h, ok := e.record.(History); ok && h.Epoch > last.Epoch {
+		if h, ok := e.record.(cluster.History); ok && h.Epoch > last.Epoch {
 			last = h
 		}
 	}
 	return last
 }
 
-func (r *register) apply(ws []Write) Revision {
+func (r *register) apply(ws []cluster.Write) cluster.Revision {
 	r.rev++
 	for _, x := range ws {
 		r.keys[x.Key] = entry{x.Record, r.rev}
@@ -377,36 +378,36 @@ func (r *register) forget() {
 	r.keys = map[string]entry{}
 }
 
-func fetch[T any](r register, key string) Versioned[T] {
+func fetch[T any](r register, key string) cluster.Versioned[T] {
 	e := r.keys[key]
 	v, _ := e.record.(T)
-	return Versioned[T]{v, e.rev}
+	return cluster.Versioned[T]{Value: v, Rev: e.rev}
 }
 
-func (w *world) view() *View {
+func (w *world) view() *cluster.View {
 	r := w.dcs
-	v := &View{
+	v := &cluster.View{
 		Revision: r.rev, AskedAt: w.now, SeenAt: w.now, Patroni: w.patroni,
-		Identity: fetch[Identity](
+		Identity: fetch[cluster.Identity](
 			r,
-			KeyIdentity,
-		), Config: fetch[Config](r, KeyConfig), Epoch: fetch[EpochRecord](r, KeyEpoch),
-		Leader: fetch[Leader](
+			cluster.KeyIdentity,
+		), Config: fetch[cluster.Config](r, cluster.KeyConfig), Epoch: fetch[cluster.EpochRecord](r, cluster.KeyEpoch),
+		Leader: fetch[cluster.Leader](
 			r,
-			KeyLeader,
-		), Cohort: fetch[Cohort](r, KeyCohort), Operation: fetch[Operation](r, KeyOperation),
-		Reinits: fetch[Reinits](r, KeyReinits), Restart: fetch[RollingRestart](r, KeyRestart),
-		Schedule: fetch[Schedule](r, KeySchedule), Past: fetch[PastOperations](r, KeyPast),
-		Settings: fetch[ClusterSettings](r, KeySettings),
+			cluster.KeyLeader,
+		), Cohort: fetch[cluster.Cohort](r, cluster.KeyCohort), Operation: fetch[cluster.Operation](r, cluster.KeyOperation),
+		Reinits: fetch[cluster.Reinits](r, cluster.KeyReinits), Restart: fetch[cluster.RollingRestart](r, cluster.KeyRestart),
+		Schedule: fetch[cluster.Schedule](r, cluster.KeySchedule), Past: fetch[cluster.PastOperations](r, cluster.KeyPast),
+		Settings: fetch[cluster.ClusterSettings](r, cluster.KeySettings),
 	}
 	for _, k := range slices.Sorted(maps.Keys(r.keys)) {
 		switch {
-		case strings.HasPrefix(k, KeyMembers):
-			v.Members = append(v.Members, fetch[Member](r, k))
-		case strings.HasPrefix(k, KeyBallots):
-			v.Ballots = append(v.Ballots, fetch[Ballot](r, k))
-		case strings.HasPrefix(k, KeyHistory):
-			v.History = append(v.History, fetch[History](r, k))
+		case strings.HasPrefix(k, cluster.KeyMembers):
+			v.Members = append(v.Members, fetch[cluster.Member](r, k))
+		case strings.HasPrefix(k, cluster.KeyBallots):
+			v.Ballots = append(v.Ballots, fetch[cluster.Ballot](r, k))
+		case strings.HasPrefix(k, cluster.KeyHistory):
+			v.History = append(v.History, fetch[cluster.History](r, k))
 		}
 	}
 	return v
@@ -431,7 +432,7 @@ func (w *world) report(n *node) *Postgres {
 	case w.source(n) != nil && !w.node(up).starved:
 		pg.Receiver = &Receiver{Status: "streaming", Host: up, End: n.pg.WAL.End}
 		n.streamed = w.now
-	case up != "" && (w.node(up).deaf || w.node(up).mute || w.node(up).starved) && w.now.Sub(n.streamed) < 5*Second:
+	case up != "" && (w.node(up).deaf || w.node(up).mute || w.node(up).starved) && w.now.Sub(n.streamed) < 5*cluster.Second:
 		pg.Receiver = &Receiver{Status: "streaming", Host: up, End: n.pg.WAL.End, Silence: w.now.Sub(n.streamed)}
 	}
 	return pg

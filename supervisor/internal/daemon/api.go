@@ -10,8 +10,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/secretfile"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/loop"
 )
 
@@ -56,7 +56,7 @@ func (d *Daemon) newAPI(l *loop.Loop, n *notifier) (*api.Server, error) {
 		}
 		return secrets
 	}
-	out.Start = api.Start{Hold: l.Store.Durable.Hold, Until: bootNow().Add(core.Span(d.Config.Timing.TTL))}
+	out.Start = api.Start{Hold: l.Store.Durable.Hold, Until: bootNow().Add(cluster.Span(d.Config.Timing.TTL))}
 	networks, err := c.ChangeNetworks()
 	if err != nil {
 		return nil, err

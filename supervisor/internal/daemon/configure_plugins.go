@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
 )
 
@@ -38,7 +38,7 @@ type configurer struct {
 func newConfigurer(log *slog.Logger, specs []pluginhost.Spec) *configurer {
 	c := &configurer{log: log}
 	for i := range specs {
-		specs[i].Context.TTL = func() core.Span { return core.Span(c.ttl.Load()) }
+		specs[i].Context.TTL = func() cluster.Span { return cluster.Span(c.ttl.Load()) }
 	}
 	c.host = pluginhost.New(log, specs...)
 	return c

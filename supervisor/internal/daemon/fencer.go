@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/deadman"
 )
@@ -17,7 +18,7 @@ import (
 type fencerAdapter struct{ *deadman.Client }
 
 // Arm implements loop.Fencer.
-func (f fencerAdapter) Arm(ctx context.Context, until core.Instant) error {
+func (f fencerAdapter) Arm(ctx context.Context, until cluster.Instant) error {
 	return f.Client.Arm(ctx, int64(until))
 }
 
@@ -27,7 +28,7 @@ func (f fencerAdapter) Status(ctx context.Context) (core.Deadman, error) {
 	if err != nil {
 		return core.Deadman{}, err
 	}
-	return core.Deadman{Present: true, ArmedUntil: core.Instant(s.ArmedUntilNs)}, nil
+	return core.Deadman{Present: true, ArmedUntil: cluster.Instant(s.ArmedUntilNs)}, nil
 }
 
 const (
@@ -84,4 +85,4 @@ func (p *fencingProof) result() (proven bool, warning string) {
 	return p.proven, p.warning
 }
 
-func bootNow() core.Instant { return core.Instant(deadman.BootNow()) }
+func bootNow() cluster.Instant { return cluster.Instant(deadman.BootNow()) }

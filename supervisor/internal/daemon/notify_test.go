@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/loop"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -51,15 +52,15 @@ func (m *manager) heard(want string) {
 }
 
 // leading returns the snapshot of a leader with an open PostgreSQL.
-func leading(left core.Span) *status.Snapshot {
-	v := &core.View{}
-	v.Epoch.Value.Epoch, v.Cohort.Value = 7, core.Cohort{Epoch: 7, Members: []string{"a", "b", "c"}, K: 1}
+func leading(left cluster.Span) *status.Snapshot {
+	v := &cluster.View{}
+	v.Epoch.Value.Epoch, v.Cohort.Value = 7, cluster.Cohort{Epoch: 7, Members: []string{"a", "b", "c"}, K: 1}
 	return &status.Snapshot{
-		Name: "a", View: v, At: core.Instant(core.Second),
-		Hold: core.Hold{Epoch: 7, Deadline: core.Instant(core.Second + left)},
+		Name: "a", View: v, At: cluster.Instant(cluster.Second),
+		Hold: core.Hold{Epoch: 7, Deadline: cluster.Instant(cluster.Second + left)},
 		Postgres: &core.Postgres{
-			Status: core.StatusRunning,
-			Role:   core.RolePrimary,
+			Status: cluster.StatusRunning,
+			Role:   cluster.RolePrimary,
 		}, Reason: core.Reason{Rule: "P-100"},
 	}
 }
@@ -74,11 +75,11 @@ func TestNotify(t *testing.T) {
 	n := newNotifier((&journal{}).logger(), 30*time.Second)
 	n.onTick(&status.Snapshot{Reason: core.Reason{Rule: "P-030", Sentence: "Wait."}})
 	m.heard(`READY=1\nWATCHDOG=1\nSTATUS=PostgreSQL not known yet, P-030: Wait`)
-	n.onTick(leading(2900 * core.Millisecond))
+	n.onTick(leading(2900 * cluster.Millisecond))
 	m.heard(`STATUS=leader, epoch 7, any 1 of b c acknowledge, 2\.9 s of the lease left`)
-	n.onTick(leading(2100 * core.Millisecond)) // nothing has changed
+	n.onTick(leading(2100 * cluster.Millisecond)) // nothing has changed
 	n.lastBeat = time.Now().Add(-n.beatInterval())
-	n.onTick(leading(1200 * core.Millisecond))
+	n.onTick(leading(1200 * cluster.Millisecond))
 	m.heard(`WATCHDOG=1\nSTATUS=leader, .* 1\.2 s of the lease left`)
 	n.notifyReloading()
 	n.notifyReloaded()
@@ -87,7 +88,7 @@ func TestNotify(t *testing.T) {
 	n.notifyStopping()
 	m.heard(`STOPPING=1\nEXTEND_TIMEOUT_USEC=30000000`)
 	n.lastBeat = time.Now().Add(-n.beatInterval())
-	n.onTick(leading(core.Second))
+	n.onTick(leading(cluster.Second))
 	m.heard(`WATCHDOG=1\nEXTEND_TIMEOUT_USEC=30000000\nSTATUS=leader, .*`)
 	if n.beatInterval() != 2*time.Second {
 		t.Errorf("a beat every %s of a watchdog of 6 s", n.beatInterval())
@@ -140,7 +141,7 @@ func TestManagerHangs(t *testing.T) {
 func TestNobodyListens(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", "")
 	n := newNotifier((&journal{}).logger(), 30*time.Second)
-	n.onTick(leading(core.Second))
+	n.onTick(leading(cluster.Second))
 	<-n.started
 	if n.lastLine != (statusLine{}) {
 		t.Errorf("said %q", n.lastLine)
@@ -152,8 +153,8 @@ func TestStatusLine(t *testing.T) {
 	standby := leading(0)
 	standby.Hold = core.Hold{}
 	standby.Postgres = &core.Postgres{
-		Status:   core.StatusRunning,
-		Role:     core.RoleStandby,
+		Status:   cluster.StatusRunning,
+		Role:     cluster.RoleStandby,
 		Received: 10 << 20,
 		Replayed: 8<<20 - 1,
 	}
@@ -164,7 +165,7 @@ func TestStatusLine(t *testing.T) {
 	alone.Watchdog = status.Watchdog{Failed: true, Message: "no such device"}
 
 	crashed := *standby
-	crashed.Postgres = &core.Postgres{Status: core.StatusCrashed}
+	crashed.Postgres = &core.Postgres{Status: cluster.StatusCrashed}
 	crashed.Job = &core.Job{Kind: core.ActClone}
 	crashed.Plugins = []status.Plugin{{Name: "etcd", Up: true}, {Name: "haproxy"}}
 
@@ -177,7 +178,7 @@ func TestStatusLine(t *testing.T) {
 		"standby, epoch 7, lag 2049 kB, V-130: No watchdog; no such device":    &alone,
 		"PostgreSQL crashed, epoch 7, clone under way; plugin haproxy is down": &crashed,
 		"primary, not leading, epoch 7, paused":                                stray,
-		"leader, epoch 7, any 1 of b c acknowledge, 0.5 s of the lease left":   leading(core.Second / 2),
+		"leader, epoch 7, any 1 of b c acknowledge, 0.5 s of the lease left":   leading(cluster.Second / 2),
 	} {
 		if got := newStatusLine(s).String(); got != want {
 			t.Errorf("%q, want %q", got, want)

@@ -10,8 +10,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/loop"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -22,7 +22,7 @@ func PluginSpecs(c *config.Config) []pluginhost.Spec {
 	context := pluginhost.Context{
 		Member: c.Cluster.Member, Cluster: c.Cluster.Name, Launcher: LauncherPath(),
 		NoFailover: c.Tags.NoFailover,
-		TTL:        func() core.Span { return core.Span(c.Timing.TTL) },
+		TTL:        func() cluster.Span { return cluster.Span(c.Timing.TTL) },
 	}
 	var specs []pluginhost.Spec
 	for _, b := range c.Plugins() {

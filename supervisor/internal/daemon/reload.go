@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
@@ -22,7 +23,7 @@ type reloader struct {
 		Reapply()
 	}
 	dog interface {
-		Retime(timeout, renewEvery time.Duration) (reserve core.Span)
+		Retime(timeout, renewEvery time.Duration) (reserve cluster.Span)
 	}
 	systemd *notifier
 }

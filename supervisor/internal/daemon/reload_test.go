@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
@@ -89,9 +90,9 @@ func (l *reloadedLoop) SetPolicy(p core.Policy) { l.policies = append(l.policies
 
 func (l *reloadedLoop) Reapply() { l.reapplied++ }
 
-func (l *reloadedLoop) Retime(timeout, _ time.Duration) core.Span {
+func (l *reloadedLoop) Retime(timeout, _ time.Duration) cluster.Span {
 	l.timeout = timeout
-	return core.Span(timeout)
+	return cluster.Span(timeout)
 }
 
 func (r *reloading) reload(t *testing.T, l *reloadedLoop) {
@@ -137,12 +138,12 @@ func TestReloadDurability(t *testing.T) {
 	if len(l.policies) != 1 {
 		t.Fatalf("%+v", l)
 	}
-	if p := l.policies[0]; !p.Quorum || p.SyncStandbys != 2 || p.MinSync != 0 || p.SuspectAfter != core.Second ||
-		p.TTL != 20*core.Second ||
-		p.Watchdog != 15*core.Second {
+	if p := l.policies[0]; !p.Quorum || p.SyncStandbys != 2 || p.MinSync != 0 || p.SuspectAfter != cluster.Second ||
+		p.TTL != 20*cluster.Second ||
+		p.Watchdog != 15*cluster.Second {
 		t.Errorf("%+v", p)
 	}
-	if told := core.Span(r.c.ttl.Load()); l.timeout != 15*time.Second || told != 20*core.Second {
+	if told := cluster.Span(r.c.ttl.Load()); l.timeout != 15*time.Second || told != 20*cluster.Second {
 		t.Errorf("watchdog of %s, plugins are told a ttl of %s", l.timeout, told)
 	}
 	if !r.journal.has("heartbeats") {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -29,7 +29,7 @@ func (l statusLine) String() string {
 
 // healthyRules returns the rules that the status line does not mention, because they apply to a
 // healthy member: an open leader, or a standby that streams.
-func healthyRules() []core.RuleID { return []core.RuleID{"P-100", "S-210"} }
+func healthyRules() []cluster.RuleID { return []cluster.RuleID{"P-100", "S-210"} }
 
 func newStatusLine(s *status.Snapshot) statusLine {
 	return statusLine{describeStanding(s), describeNumbers(s), describeTrouble(s)}
@@ -60,11 +60,11 @@ func describeRole(s *status.Snapshot) string {
 		return "PostgreSQL not known yet"
 	case s.Leads():
 		return "leader"
-	case pg.Status == core.StatusRunning && pg.Role == core.RolePrimary:
+	case pg.Status == cluster.StatusRunning && pg.Role == cluster.RolePrimary:
 		return "primary, not leading"
-	case pg.Status == core.StatusRunning && s.LeaderLive:
+	case pg.Status == cluster.StatusRunning && s.LeaderLive:
 		return "standby of " + s.View.Leader.Value.Holder
-	case pg.Status == core.StatusRunning:
+	case pg.Status == cluster.StatusRunning:
 		return "standby"
 	}
 	return "PostgreSQL " + string(pg.Status)
@@ -74,8 +74,8 @@ func describeRole(s *status.Snapshot) string {
 func describeNumbers(s *status.Snapshot) string {
 	switch end := s.LeaderEnd(); {
 	case s.Leads() && !s.Hold.Indefinite:
-		return fmt.Sprintf("%.1f s of the lease left", float64(s.Hold.Deadline.Sub(s.At))/float64(core.Second))
-	case s.Postgres != nil && s.Postgres.Status == core.StatusRunning && s.Postgres.Role == core.RoleStandby && end != 0:
+		return fmt.Sprintf("%.1f s of the lease left", float64(s.Hold.Deadline.Sub(s.At))/float64(cluster.Second))
+	case s.Postgres != nil && s.Postgres.Status == cluster.StatusRunning && s.Postgres.Role == cluster.RoleStandby && end != 0:
 		return fmt.Sprintf("lag %d kB", (max(end, s.Postgres.Replayed)-s.Postgres.Replayed+1023)/1024)
 	}
 	return ""

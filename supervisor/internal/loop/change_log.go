@@ -7,13 +7,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // logged contains what the log last reported about the cluster.
 type logged struct {
-	hold core.Epoch // the epoch of this member's own leadership
-	view *core.View
+	hold cluster.Epoch // the epoch of this member's own leadership
+	view *cluster.View
 	// differing are the settings that differ from the leader's.
 	differing string
 	// unreached are the members whose REST interfaces accept no connection from this host.
@@ -21,12 +22,12 @@ type logged struct {
 	// stalled says that the disk of this primary hangs.
 	stalled bool
 	// defect is why this member cannot serve.
-	defect core.DefectCause
+	defect cluster.DefectCause
 }
 
 // logClusterChanges logs what administrators look for: who leads, and how requested operations
 // ended.
-func (l *Loop) logClusterChanges(v *core.View) {
+func (l *Loop) logClusterChanges(v *cluster.View) {
 	l.logLeadership()
 	if was := l.logged.view; was != nil && v != nil && v != was {
 		l.logNewLeader(was.Leader.Value, v.Leader.Value)
@@ -82,7 +83,7 @@ func (l *Loop) logStall(pg *core.Postgres) {
 	case was == now:
 	case now:
 		l.Log.Error("disk of the primary hangs", "why", pg.Message)
-	case pg != nil && pg.Status == core.StatusRunning: // otherwise PostgreSQL was killed, and the disk may still hang
+	case pg != nil && pg.Status == cluster.StatusRunning: // otherwise PostgreSQL was killed, and the disk may still hang
 		l.Log.Info("disk of the primary works again")
 	}
 }
@@ -103,28 +104,28 @@ func (l *Loop) logLeadership() {
 	}
 }
 
-func (l *Loop) logNewLeader(was, now core.Leader) {
+func (l *Loop) logNewLeader(was, now cluster.Leader) {
 	if now.Epoch != was.Epoch && now.Holder != l.Policy.Self.Name {
 		l.Log.Info("new leader", "leader", now.Holder, "epoch", now.Epoch, "before", was.Holder)
 	}
 }
 
-func (l *Loop) logOperation(was, now core.Operation) {
+func (l *Loop) logOperation(was, now cluster.Operation) {
 	switch {
 	case now.ID == was.ID && now.State == was.State:
-	case now.State == core.Pending:
+	case now.State == cluster.Pending:
 		l.Log.Info("operation asked for", "operation", now.Kind, "from", now.From, "to", now.To,
 			"by", now.By, "id", now.ID)
-	case now.State == core.Done:
+	case now.State == cluster.Done:
 		l.Log.Info("operation done", "operation", now.Kind, "result", now.Result, "id", now.ID)
-	case now.State == core.Failed:
+	case now.State == cluster.Failed:
 		l.Log.Warn("operation failed", "operation", now.Kind, "result", now.Result, "id", now.ID)
 	}
 }
 
 // withMembers returns a restart with its members in the place of the one member of other
 // operations.
-func withMembers(r core.RollingRestart) core.Operation {
+func withMembers(r cluster.RollingRestart) cluster.Operation {
 	op, names := r.Operation, make([]string, 0, len(r.Targets))
 	for _, t := range r.Targets {
 		names = append(names, t.Name)
@@ -134,10 +135,10 @@ func withMembers(r core.RollingRestart) core.Operation {
 }
 
 // logMissed logs which scheduled operations were missed.
-func (l *Loop) logMissed(was, now core.Schedule) {
+func (l *Loop) logMissed(was, now cluster.Schedule) {
 	for _, x := range now.Operations {
-		known := func(y core.ScheduledOperation) bool { return y.ID == x.ID && y.State == x.State }
-		if x.State == core.Missed && !slices.ContainsFunc(was.Operations, known) {
+		known := func(y cluster.ScheduledOperation) bool { return y.ID == x.ID && y.State == x.State }
+		if x.State == cluster.Missed && !slices.ContainsFunc(was.Operations, known) {
 			l.Log.Warn("scheduled operation missed", "operation", x.String(), "due", time.Unix(0, x.Due), "why", x.Result, "id", x.ID)
 		}
 	}

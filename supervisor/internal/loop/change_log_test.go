@@ -5,28 +5,28 @@ package loop
 import (
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Ensure the log reports each new leader and the result of each operation once.
 func TestChangesAreLoggedOnce(t *testing.T) {
 	n := newNode(t, "a", newRegister())
-	view := func(holder string, epoch core.Epoch, state core.OperationState) *core.View {
-		v := &core.View{}
+	view := func(holder string, epoch cluster.Epoch, state cluster.OperationState) *cluster.View {
+		v := &cluster.View{}
 		v.Leader.Value.Holder, v.Leader.Value.Epoch = holder, epoch
-		v.Operation.Value = core.Operation{ID: "x", Kind: core.Switchover, State: state, Result: "why"}
-		v.Reinits.Value.Operations = []core.Operation{{ID: "y", Kind: core.Reinit, To: "b",
+		v.Operation.Value = cluster.Operation{ID: "x", Kind: cluster.Switchover, State: state, Result: "why"}
+		v.Reinits.Value.Operations = []cluster.Operation{{ID: "y", Kind: cluster.Reinit, To: "b",
 			State: state, Result: "copied"}}
 		return v
 	}
-	asked := view("a", 1, core.Pending)
+	asked := view("a", 1, cluster.Pending)
 	n.Loop.state.Hold.Epoch, n.Loop.state.TakenBy = 1, "V-240"
-	for _, v := range []*core.View{nil, view("a", 1, ""), asked, asked, view("a", 1, core.Pending), nil} {
+	for _, v := range []*cluster.View{nil, view("a", 1, ""), asked, asked, view("a", 1, cluster.Pending), nil} {
 		n.logClusterChanges(v)
 	}
 	n.Loop.state.Hold.Epoch = 0
-	n.logClusterChanges(view("b", 2, core.Done))
-	n.logClusterChanges(view("b", 2, core.Failed))
+	n.logClusterChanges(view("b", 2, cluster.Done))
+	n.logClusterChanges(view("b", 2, cluster.Failed))
 	for _, want := range []string{
 		`"leadership taken" epoch=1`, `"operation asked for" operation=switchover`, `"leadership lost" epoch=1`,
 		`"new leader" leader=b epoch=2 before=a`, `"operation done" operation=switchover`,

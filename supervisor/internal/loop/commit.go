@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
@@ -41,7 +42,7 @@ func (l *Loop) startCommit(ctx context.Context, c *core.Commit) {
 }
 
 // sendTransaction encodes and sends a transaction.
-func (l *Loop) sendTransaction(ctx context.Context, compares []core.Compare, writes []core.Write) dcsdata.CommitResult {
+func (l *Loop) sendTransaction(ctx context.Context, compares []cluster.Compare, writes []cluster.Write) dcsdata.CommitResult {
 	t, err := l.encodeTransaction(compares, writes)
 	if err != nil {
 		return dcsdata.CommitResult{Outcome: core.OutcomeRefused, Message: err.Error()}
@@ -54,13 +55,13 @@ func (l *Loop) sendTransaction(ctx context.Context, compares []core.Compare, wri
 
 // transaction is a transaction with the keys and values of the DCS.
 type transaction struct {
-	compares []core.Compare
+	compares []cluster.Compare
 	writes   []dcsdata.KeyValue
 }
 
-func (l *Loop) encodeTransaction(compares []core.Compare, writes []core.Write) (t transaction, err error) {
+func (l *Loop) encodeTransaction(compares []cluster.Compare, writes []cluster.Write) (t transaction, err error) {
 	for _, c := range compares {
-		t.compares = append(t.compares, core.Compare{Key: l.reader.prefix + c.Key, Rev: c.Rev})
+		t.compares = append(t.compares, cluster.Compare{Key: l.reader.prefix + c.Key, Rev: c.Rev})
 	}
 	t.writes, err = l.reader.codec.encodeWrites(writes, l.reader.knownRevision())
 	return t, err

@@ -8,23 +8,25 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
-func beatCommit(purpose core.CommitPurpose, rev core.Revision) *core.Commit {
-	key := core.KeyMember("a")
+func beatCommit(purpose core.CommitPurpose, rev cluster.Revision) *core.Commit {
+	key := cluster.KeyMember("a")
 	if purpose == core.CommitLeader {
-		key = core.KeyLeader
+		key = cluster.KeyLeader
 		return &core.Commit{
 			Purpose:  purpose,
-			Compares: []core.Compare{{Key: key, Rev: rev}},
-			Writes:   []core.Write{{Key: key, Record: core.Leader{Holder: "a", Renewal: 7}}},
+			Compares: []cluster.Compare{{Key: key, Rev: rev}},
+			Writes:   []cluster.Write{{Key: key, Record: cluster.Leader{Holder: "a", Renewal: 7}}},
 		}
 	}
 	return &core.Commit{
 		Purpose:  purpose,
-		Compares: []core.Compare{{Key: key, Rev: rev}},
-		Writes:   []core.Write{{Key: key, Record: core.Member{Name: "a"}}},
+		Compares: []cluster.Compare{{Key: key, Rev: rev}},
+		Writes:   []cluster.Write{{Key: key, Record: cluster.Member{Name: "a"}}},
 	}
 }
 
@@ -43,7 +45,7 @@ func TestCommitLanes(t *testing.T) {
 		n.startCommit(t.Context(), beatCommit(core.CommitMember, 0))
 		n.startCommit(t.Context(), beatCommit(core.CommitLeader, 0))
 		synctest.Wait()
-		leader, member := n.dcs.under(core.KeyLeader), n.dcs.under("members/a")
+		leader, member := n.dcs.under(cluster.KeyLeader), n.dcs.under("members/a")
 		if leader != 1 || member != 1 {
 			t.Errorf("under way: %d, %d", leader, member)
 		}
@@ -72,7 +74,7 @@ func TestCommitLanes(t *testing.T) {
 func TestCommitOutcomes(t *testing.T) {
 	cases := map[string]struct {
 		fault fault
-		rev   core.Revision
+		rev   cluster.Revision
 		want  core.Committed
 		asks  bool
 	}{

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -57,8 +57,8 @@ func damageRecords(t *testing.T, r *rand.Rand) {
 
 // damageRecord returns a damaged copy of one record, or removes the record.
 func damageRecord(r *rand.Rand, all map[string]dcsdata.KeyValue) dcsdata.KeyValue {
-	keys := append(slices.Sorted(maps.Keys(all)), prefix+core.KeyOperation,
-		prefix+core.KeyBallot("b"), prefix+"members/zz")
+	keys := append(slices.Sorted(maps.Keys(all)), prefix+cluster.KeyOperation,
+		prefix+cluster.KeyBallot("b"), prefix+"members/zz")
 	kv := dcsdata.KeyValue{Key: keys[r.Intn(len(keys))]}
 	if r.Intn(15) == 0 {
 		return kv

@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/stored"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -31,7 +31,7 @@ type codec struct {
 
 // encodeWrites returns the keys and values for a list of writes. The argument seen is the revision
 // of the DCS that this member has read.
-func (c *codec) encodeWrites(ws []core.Write, seen core.Revision) ([]dcsdata.KeyValue, error) {
+func (c *codec) encodeWrites(ws []cluster.Write, seen cluster.Revision) ([]dcsdata.KeyValue, error) {
 	out := make([]dcsdata.KeyValue, 0, len(ws))
 	for _, w := range ws {
 		if w.Record == nil {
@@ -54,8 +54,8 @@ func (c *codec) encodeWrites(ws []core.Write, seen core.Revision) ([]dcsdata.Key
 // counts as present but empty. It keeps its revision, so that nobody overwrites it by mistake, and
 // the log names it. If the view must not be used because of a record, this record is returned as
 // foreign.
-func (c *codec) buildView(p dcsdata.ReadResult) (v *core.View, foreign *dcsdata.KeyValue) {
-	v = &core.View{Revision: p.Revision}
+func (c *codec) buildView(p dcsdata.ReadResult) (v *cluster.View, foreign *dcsdata.KeyValue) {
+	v = &cluster.View{Revision: p.Revision}
 	for _, kv := range p.Keys {
 		if !c.decodeRecord(v, kv) {
 			foreign = &kv
@@ -66,7 +66,7 @@ func (c *codec) buildView(p dcsdata.ReadResult) (v *core.View, foreign *dcsdata.
 
 // applyChange returns a view that includes one change of the DCS. It returns false if the view
 // must not be used after this change.
-func (c *codec) applyChange(old *core.View, change dcsdata.Change) (*core.View, bool) {
+func (c *codec) applyChange(old *cluster.View, change dcsdata.Change) (*cluster.View, bool) {
 	v := *old
 	v.Revision = change.Revision
 	for _, k := range change.Keys {
@@ -84,14 +84,14 @@ func (c *codec) applyChange(old *core.View, change dcsdata.Change) (*core.View, 
 // decidesLeadership reports whether a key belongs to a record that decides who leads.
 func decidesLeadership(key string) bool {
 	return slices.Contains(
-		[]string{core.KeyIdentity, core.KeyConfig, core.KeyEpoch, core.KeyLeader, core.KeyCohort},
+		[]string{cluster.KeyIdentity, cluster.KeyConfig, cluster.KeyEpoch, cluster.KeyLeader, cluster.KeyCohort},
 		key,
 	)
 }
 
 // decodeRecord puts one record into the view. It returns false if the view must not be used: the
 // record decides who leads and cannot be verified, or a newer release wrote it.
-func (c *codec) decodeRecord(v *core.View, kv dcsdata.KeyValue) bool {
+func (c *codec) decodeRecord(v *cluster.View, kv dcsdata.KeyValue) bool {
 	key := strings.TrimPrefix(kv.Key, c.prefix)
 	if !isKnownKey(key) {
 		return true
@@ -144,22 +144,22 @@ func (c *codec) checkRecord(kv dcsdata.KeyValue) error {
 
 // isKnownKey reports whether a key of the cluster has a meaning.
 func isKnownKey(key string) bool {
-	return slices.ContainsFunc(core.AllKeys(), func(k string) bool {
+	return slices.ContainsFunc(cluster.AllKeys(), func(k string) bool {
 		return key == k || strings.HasSuffix(k, "/") && strings.HasPrefix(key, k)
 	})
 }
 
 // belongsToOther reports whether a key belongs to the record or the ballot of another member.
 func (c *codec) belongsToOther(key string) bool {
-	return (strings.HasPrefix(key, core.KeyMembers) || strings.HasPrefix(key, core.KeyBallots)) &&
-		key != core.KeyMember(c.self) && key != core.KeyBallot(c.self)
+	return (strings.HasPrefix(key, cluster.KeyMembers) || strings.HasPrefix(key, cluster.KeyBallots)) &&
+		key != cluster.KeyMember(c.self) && key != cluster.KeyBallot(c.self)
 }
 
 // complaints remembers which records the log has already complained about, since the same records
 // are read again and again.
 type complaints struct {
 	mu   sync.Mutex
-	revs map[string]core.Revision
+	revs map[string]cluster.Revision
 }
 
 // maxComplaints limits the number of records that the log complains about.
@@ -174,7 +174,7 @@ func (s *complaints) isNew(kv dcsdata.KeyValue) bool {
 		return false
 	}
 	if s.revs == nil {
-		s.revs = map[string]core.Revision{}
+		s.revs = map[string]cluster.Revision{}
 	}
 	s.revs[kv.Key] = kv.Rev
 	return true
@@ -182,40 +182,40 @@ func (s *complaints) isNew(kv dcsdata.KeyValue) bool {
 
 // decodeKey puts one record into the view. A revision of 0 removes the record. Unknown keys are
 // ignored.
-func decodeKey(v *core.View, key string, kv dcsdata.KeyValue) error {
+func decodeKey(v *cluster.View, key string, kv dcsdata.KeyValue) error {
 	switch {
-	case key == core.KeyIdentity:
+	case key == cluster.KeyIdentity:
 		return decodeInto(&v.Identity, kv)
-	case key == core.KeyConfig:
+	case key == cluster.KeyConfig:
 		return decodeInto(&v.Config, kv)
-	case key == core.KeyEpoch:
+	case key == cluster.KeyEpoch:
 		return decodeInto(&v.Epoch, kv)
-	case key == core.KeyLeader:
+	case key == cluster.KeyLeader:
 		return decodeInto(&v.Leader, kv)
-	case key == core.KeyCohort:
+	case key == cluster.KeyCohort:
 		return decodeInto(&v.Cohort, kv)
-	case key == core.KeyOperation:
+	case key == cluster.KeyOperation:
 		return decodeInto(&v.Operation, kv)
-	case key == core.KeyReinits:
+	case key == cluster.KeyReinits:
 		return decodeInto(&v.Reinits, kv)
-	case key == core.KeyRestart:
+	case key == cluster.KeyRestart:
 		return decodeInto(&v.Restart, kv)
-	case key == core.KeyPast:
+	case key == cluster.KeyPast:
 		return decodeInto(&v.Past, kv)
-	case key == core.KeySchedule:
+	case key == cluster.KeySchedule:
 		return decodeInto(&v.Schedule, kv)
-	case key == core.KeySettings:
+	case key == cluster.KeySettings:
 		return decodeInto(&v.Settings, kv)
-	case strings.HasPrefix(key, core.KeyMembers):
-		return decodeMember(v, strings.TrimPrefix(key, core.KeyMembers), kv)
-	case strings.HasPrefix(key, core.KeyBallots):
-		return decodeBallot(v, strings.TrimPrefix(key, core.KeyBallots), kv)
-	case strings.HasPrefix(key, core.KeyHistory):
-		h, err := decodeValue[core.History](kv)
+	case strings.HasPrefix(key, cluster.KeyMembers):
+		return decodeMember(v, strings.TrimPrefix(key, cluster.KeyMembers), kv)
+	case strings.HasPrefix(key, cluster.KeyBallots):
+		return decodeBallot(v, strings.TrimPrefix(key, cluster.KeyBallots), kv)
+	case strings.HasPrefix(key, cluster.KeyHistory):
+		h, err := decodeValue[cluster.History](kv)
 		v.History = replaceEntry(
 			v.History,
 			h,
-			func(x core.Versioned[core.History]) string { return core.KeyOfHistory(x.Value.Epoch) },
+			func(x cluster.Versioned[cluster.History]) string { return cluster.KeyOfHistory(x.Value.Epoch) },
 		)
 		return err
 	}
@@ -224,29 +224,29 @@ func decodeKey(v *core.View, key string, kv dcsdata.KeyValue) error {
 
 // decodeMember puts the record of a member into the view. If the record is damaged, the member
 // stays in the view with its name only.
-func decodeMember(v *core.View, name string, kv dcsdata.KeyValue) error {
-	if !core.ValidName(name) {
+func decodeMember(v *cluster.View, name string, kv dcsdata.KeyValue) error {
+	if !cluster.ValidName(name) {
 		return errForeignName
 	}
-	m, err := decodeValue[core.Member](kv)
+	m, err := decodeValue[cluster.Member](kv)
 	if err == nil {
 		err = checkAddresses(m.Value)
 	}
 	if err != nil {
-		m.Value = core.Member{}
+		m.Value = cluster.Member{}
 	}
 	m.Value.Name = name
-	v.Members = replaceEntry(v.Members, m, func(x core.Versioned[core.Member]) string { return x.Value.Name })
+	v.Members = replaceEntry(v.Members, m, func(x cluster.Versioned[cluster.Member]) string { return x.Value.Name })
 	return err
 }
 
-func decodeBallot(v *core.View, name string, kv dcsdata.KeyValue) error {
-	if !core.ValidName(name) {
+func decodeBallot(v *cluster.View, name string, kv dcsdata.KeyValue) error {
+	if !cluster.ValidName(name) {
 		return errForeignName
 	}
-	b, err := decodeValue[core.Ballot](kv)
+	b, err := decodeValue[cluster.Ballot](kv)
 	b.Value.Name = name
-	v.Ballots = replaceEntry(v.Ballots, b, func(x core.Versioned[core.Ballot]) string { return x.Value.Name })
+	v.Ballots = replaceEntry(v.Ballots, b, func(x cluster.Versioned[cluster.Ballot]) string { return x.Value.Name })
 	return err
 }
 
@@ -254,25 +254,25 @@ var errForeignName = errors.New("no member can have this name, so the record is 
 
 // checkAddresses returns an error if a member record contains impossible addresses. Other members
 // connect to these addresses and write them into connection strings and configuration files.
-func checkAddresses(m core.Member) error {
+func checkAddresses(m cluster.Member) error {
 	api, _, err := net.SplitHostPort(m.API)
 	switch {
-	case m.API != "" && (err != nil || !core.ValidHost(api)):
+	case m.API != "" && (err != nil || !cluster.ValidHost(api)):
 		return fmt.Errorf("%q is no address of a REST interface", m.API)
-	case m.Host != "" && !core.ValidHost(m.Host):
+	case m.Host != "" && !cluster.ValidHost(m.Host):
 		return fmt.Errorf("%q is neither the name of a host nor an address", m.Host)
 	}
 	return nil
 }
 
-func decodeInto[T any](into *core.Versioned[T], kv dcsdata.KeyValue) (err error) {
+func decodeInto[T any](into *cluster.Versioned[T], kv dcsdata.KeyValue) (err error) {
 	*into, err = decodeValue[T](kv)
 	return err
 }
 
 // decodeValue returns the record of a key. The record of a removed key does not exist.
-func decodeValue[T any](kv dcsdata.KeyValue) (core.Versioned[T], error) {
-	v := core.Versioned[T]{Rev: kv.Rev}
+func decodeValue[T any](kv dcsdata.KeyValue) (cluster.Versioned[T], error) {
+	v := cluster.Versioned[T]{Rev: kv.Rev}
 	if kv.Rev == 0 {
 		return v, nil
 	}
@@ -282,14 +282,14 @@ func decodeValue[T any](kv dcsdata.KeyValue) (core.Versioned[T], error) {
 // replaceEntry returns a copy of a sorted list in which x replaces the entry with the same name. If
 // x does not exist, the entry is removed.
 func replaceEntry[T any](
-	list []core.Versioned[T],
-	x core.Versioned[T],
-	name func(core.Versioned[T]) string,
-) []core.Versioned[T] {
+	list []cluster.Versioned[T],
+	x cluster.Versioned[T],
+	name func(cluster.Versioned[T]) string,
+) []cluster.Versioned[T] {
 	i, found := slices.BinarySearchFunc(
 		list,
 		name(x),
-		func(e core.Versioned[T], n string) int { return strings.Compare(name(e), n) },
+		func(e cluster.Versioned[T], n string) int { return strings.Compare(name(e), n) },
 	)
 	out := slices.Clone(list)
 	switch {

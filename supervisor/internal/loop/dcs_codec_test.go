@@ -7,15 +7,15 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // TestForeignRecords writes member records that no supervisor would write. Their names and
 // addresses would have another meaning in a connection string, a file or a URL.
 func TestForeignRecords(t *testing.T) {
-	good := core.Member{Name: "n1", API: "10.0.0.1:8008", Host: "10.0.0.1", Port: 5432}
-	record := func(change func(*core.Member)) []byte {
+	good := cluster.Member{Name: "n1", API: "10.0.0.1:8008", Host: "10.0.0.1", Port: 5432}
+	record := func(change func(*cluster.Member)) []byte {
 		m := good
 		change(&m)
 		text, err := json.Marshal(m)
@@ -31,20 +31,20 @@ func TestForeignRecords(t *testing.T) {
 		// member.
 		want string
 	}{
-		"good": {"members/n1", record(func(*core.Member) {}), "10.0.0.1"},
+		"good": {"members/n1", record(func(*cluster.Member) {}), "10.0.0.1"},
 		"IPv6": {"members/n1",
-			record(func(m *core.Member) { m.Host, m.API = "fe80::1%eth0", "[fe80::1%eth0]:8008" }),
+			record(func(m *cluster.Member) { m.Host, m.API = "fe80::1%eth0", "[fe80::1%eth0]:8008" }),
 			"fe80::1%eth0"},
 		"line break in the host": {"members/n1",
-			record(func(m *core.Member) { m.Host = "10.0.0.1'\n[pgbouncer]\nauth_type = any" }),
+			record(func(m *cluster.Member) { m.Host = "10.0.0.1'\n[pgbouncer]\nauth_type = any" }),
 			""},
-		"quote in the host":       {"members/n1", record(func(m *core.Member) { m.Host = "x' password='y" }), ""},
-		"option for a host":       {"members/n1", record(func(m *core.Member) { m.Host = "-oProxyCommand" }), ""},
-		"path in the API":         {"members/n1", record(func(m *core.Member) { m.API = "evil/?x=10.0.0.1:8008" }), ""},
+		"quote in the host":       {"members/n1", record(func(m *cluster.Member) { m.Host = "x' password='y" }), ""},
+		"option for a host":       {"members/n1", record(func(m *cluster.Member) { m.Host = "-oProxyCommand" }), ""},
+		"path in the API":         {"members/n1", record(func(m *cluster.Member) { m.API = "evil/?x=10.0.0.1:8008" }), ""},
 		"not JSON":                {"members/n1", []byte("{"), ""},
-		"slash in the name":       {"members/../n1", record(func(*core.Member) {}), "-"},
-		"line break in the name":  {"members/n\n1", record(func(*core.Member) {}), "-"},
-		"no name":                 {"members/", record(func(*core.Member) {}), "-"},
+		"slash in the name":       {"members/../n1", record(func(*cluster.Member) {}), "-"},
+		"line break in the name":  {"members/n\n1", record(func(*cluster.Member) {}), "-"},
+		"no name":                 {"members/", record(func(*cluster.Member) {}), "-"},
 		"ballot of a wrong name":  {"ballots/ ", []byte("{}"), "-"},
 		"key that nobody defined": {"junk/x", []byte("{}"), "-"},
 	} {
@@ -66,10 +66,10 @@ func TestForeignRecords(t *testing.T) {
 
 // FuzzRecord decodes any value under any key, with and without a seal.
 func FuzzRecord(f *testing.F) {
-	for _, key := range []string{core.KeyIdentity, core.KeyConfig, core.KeyEpoch, core.KeyLeader, core.KeyCohort, core.KeyOperation, core.KeyMember("n1"), core.KeyBallot("n1"), core.KeyOfHistory(1)} {
+	for _, key := range []string{cluster.KeyIdentity, cluster.KeyConfig, cluster.KeyEpoch, cluster.KeyLeader, cluster.KeyCohort, cluster.KeyOperation, cluster.KeyMember("n1"), cluster.KeyBallot("n1"), cluster.KeyOfHistory(1)} {
 		f.Add(key, []byte(`{"epoch":1,"members":["a"],"k":1,"holder":"n1"}`))
 	}
-	f.Add(core.KeyReinits, []byte(`{"operations":[{"id":"1","kind":"reinit","to":"n1","state":"pending"}]}`))
+	f.Add(cluster.KeyReinits, []byte(`{"operations":[{"id":"1","kind":"reinit","to":"n1","state":"pending"}]}`))
 	f.Fuzz(func(t *testing.T, key string, value []byte) {
 		p := dcsdata.ReadResult{Revision: 2, Keys: []dcsdata.KeyValue{{Key: "/x/" + key, Value: value, Rev: 1}}}
 		plain := codec{prefix: "/x/", log: slog.New(slog.DiscardHandler), complaints: &complaints{},

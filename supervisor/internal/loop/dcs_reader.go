@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -26,13 +26,13 @@ type reader struct {
 	timer *time.Timer
 
 	mu   sync.Mutex
-	view *core.View // a view never changes after it was published
+	view *cluster.View // a view never changes after it was published
 	// era counts how often the DCS went back to older revisions. endWatch ends the watch of this
 	// era.
 	era      uint64
 	endWatch context.CancelFunc
 	// readAt is when the last successful read was sent.
-	readAt core.Instant
+	readAt cluster.Instant
 	// everBelieved says that this supervisor has once verified the records that decide who leads.
 	// This proves that it has the right secret.
 	everBelieved bool
@@ -45,7 +45,7 @@ type reader struct {
 	// failing is the reason why the last read failed, and loggedAt is when the log said so. Only
 	// changes are logged.
 	failing  string
-	loggedAt core.Instant
+	loggedAt cluster.Instant
 }
 
 func newReader(l *Loop) *reader {
@@ -133,15 +133,15 @@ func (r *reader) run(ctx context.Context) {
 
 // readAll reads all records and returns their revision. It returns false when the DCS did not
 // answer.
-func (r *reader) readAll(life context.Context) (core.Revision, bool) {
+func (r *reader) readAll(life context.Context) (cluster.Revision, bool) {
 	ctx, cancel := context.WithTimeout(life, r.dcsTimeout())
 	defer cancel()
 	asked, known := r.Clock(), r.knownRevision()
-	picture, err := r.DCS.Read(ctx, r.prefix, core.AllKeys()...)
+	picture, err := r.DCS.Read(ctx, r.prefix, cluster.AllKeys()...)
 	if life.Err() != nil {
 		return 0, false
 	}
-	var view *core.View
+	var view *cluster.View
 	if err == nil {
 		err = r.patroni.ensureKnown(ctx)
 	}
@@ -183,7 +183,7 @@ func (r *reader) readAll(life context.Context) (core.Revision, bool) {
 // decodeRecords returns the view that a read shows. It removes records that must not be there:
 // records of somebody else, and old copies of records. Beside records of a newer release it removes
 // nothing, and the read fails.
-func (r *reader) decodeRecords(ctx, life context.Context, picture dcsdata.ReadResult) (*core.View, error) {
+func (r *reader) decodeRecords(ctx, life context.Context, picture dcsdata.ReadResult) (*cluster.View, error) {
 	for _, kv := range picture.Keys {
 		if err := r.checkFormat(kv); err != nil {
 			return nil, err
@@ -200,7 +200,7 @@ func (r *reader) decodeRecords(ctx, life context.Context, picture dcsdata.ReadRe
 }
 
 // lastRead returns when the last successful read was sent.
-func (r *reader) lastRead() core.Instant {
+func (r *reader) lastRead() cluster.Instant {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.readAt
@@ -214,7 +214,7 @@ func (r *reader) readProblem() string {
 }
 
 // knownRevision returns the revision of the current copy; 0 before the first read.
-func (r *reader) knownRevision() core.Revision {
+func (r *reader) knownRevision() cluster.Revision {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.view == nil {
@@ -225,7 +225,7 @@ func (r *reader) knownRevision() core.Revision {
 
 // startNewEra starts a new era. The DCS returned an older revision than one that was seen before
 // the read. The caller holds mu.
-func (r *reader) startNewEra(from, to core.Revision) {
+func (r *reader) startNewEra(from, to cluster.Revision) {
 	r.Log.Warn("dcs went back to an older state: somebody rebuilt or restored the dcs", "revision", to, "before", from)
 	r.era++
 	r.believed.forget()
@@ -235,7 +235,7 @@ func (r *reader) startNewEra(from, to core.Revision) {
 }
 
 // setView makes a view the current one. The caller holds mu.
-func (r *reader) setView(view *core.View) {
+func (r *reader) setView(view *cluster.View) {
 	r.everBelieved = r.everBelieved || view.Epoch.Exists()
 	taken := r.view != nil && r.view.Leader.Value.Epoch != view.Leader.Value.Epoch
 	if taken && view.Leader.Value.Holder == r.Policy.Self.Name && r.mustSealAgain() {
@@ -258,7 +258,7 @@ func (r *reader) publishAgain() {
 
 // minLogInterval is the least time between two log entries with different reasons why the DCS does
 // not answer.
-const minLogInterval = 10 * core.Second
+const minLogInterval = 10 * cluster.Second
 
 // noteHealth logs when the DCS stops answering, when the reason changes, and when the DCS answers
 // again. The first reason is often not the true one. For example, connections are refused while
@@ -279,7 +279,7 @@ func (r *reader) noteHealth(err error) {
 }
 
 // watchChanges applies changes until the stream of changes ends.
-func (r *reader) watchChanges(life context.Context, from core.Revision) {
+func (r *reader) watchChanges(life context.Context, from cluster.Revision) {
 	ctx, cancel := context.WithCancel(life)
 	defer cancel()
 	r.mu.Lock()

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -18,7 +18,7 @@ import (
 func reading(t *testing.T) *node {
 	t.Helper()
 	n := newNode(t, "a", newRegister())
-	n.dcs.put(core.KeyMember("b"), core.Member{Beat: 1})
+	n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 1})
 	ctx, cancel := context.WithCancel(t.Context())
 	n.lanes.start(func() { n.reader.run(ctx) })
 	t.Cleanup(func() { cancel(); n.lanes.wait() })
@@ -38,7 +38,7 @@ func (n *node) beat(want uint64) time.Duration {
 	return time.Since(began)
 }
 
-func (n *node) view() *core.View { return n.observation().View }
+func (n *node) view() *cluster.View { return n.observation().View }
 
 // Ensure the watch brings changes into the view at once, including removed keys, without another
 // read.
@@ -46,16 +46,16 @@ func TestWatchFeedsPicture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
 		reads := look(&n.dcs.mu, &n.dcs.reads)
-		rev := n.dcs.put(core.KeyMember("b"), core.Member{Beat: 2})
+		rev := n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
 		if took := n.beat(2); took > 10*time.Millisecond || look(&n.dcs.mu, &n.dcs.reads) != reads {
 			t.Errorf("took %s and %d reads", took, look(&n.dcs.mu, &n.dcs.reads)-reads)
 		}
 		if v := n.view(); v.Revision != rev || v.Member("b").Rev != rev || v.SeenAt > n.clock() {
 			t.Errorf("revision %d, want %d; seen at %d", v.Revision, rev, v.SeenAt)
 		}
-		n.dcs.put(core.KeyMember("b"), nil)
+		n.dcs.put(cluster.KeyMember("b"), nil)
 		await(t, "removal", 10*time.Millisecond, func() bool { return !n.view().Member("b").Exists() })
-		n.dcs.put(core.KeyMember("b"), core.Member{Beat: 3})
+		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
 		n.beat(3)
 		if len(n.view().Members) != 1 || look(&n.dcs.mu, &n.dcs.reads) != reads {
 			t.Errorf("members %v, %d reads", n.view().Members, look(&n.dcs.mu, &n.dcs.reads)-reads)
@@ -68,8 +68,8 @@ func TestViewsAreImmutable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
 		old := n.view()
-		n.dcs.put(core.KeyMember("a"), core.Member{})
-		n.dcs.put(core.KeyMember("b"), core.Member{Beat: 2})
+		n.dcs.put(cluster.KeyMember("a"), cluster.Member{})
+		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
 		n.beat(2)
 		if len(old.Members) != 1 || old.Member("b").Value.Beat != 1 {
 			t.Errorf("an old view now shows %v", old.Members)
@@ -86,7 +86,7 @@ func TestOlderReadAfterNewerChange(t *testing.T) {
 		n.dcs.set(func(r *register) { r.gate = gate })
 		n.reader.requestRead()
 		pass(10 * time.Millisecond) // the read has taken its data, and its answer is delayed
-		rev := n.dcs.put(core.KeyMember("b"), core.Member{Beat: 2})
+		rev := n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
 		n.beat(2)
 		seen := n.view().SeenAt
 		pass(100 * time.Millisecond)
@@ -104,13 +104,13 @@ func TestOlderChangeAfterNewerRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
 		n.dcs.set(func(r *register) { r.stalled = true })
-		n.dcs.put(core.KeyMember("b"), core.Member{Beat: 2})
-		n.dcs.put(core.KeyMember("b"), core.Member{Beat: 3})
+		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
+		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
 		n.reader.requestRead()
 		n.beat(3)
 		beats := []uint64{}
 		n.dcs.set(func(r *register) { r.stalled = false })
-		n.dcs.put(core.KeyMember("c"), core.Member{})
+		n.dcs.put(cluster.KeyMember("c"), cluster.Member{})
 		await(t, "the late watch", time.Second, func() bool {
 			beats = append(beats, n.view().Member("b").Value.Beat)
 			return n.view().Member("c").Exists()
@@ -128,7 +128,7 @@ func TestStalledWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
 		n.dcs.set(func(r *register) { r.stalled = true })
-		n.dcs.put(core.KeyMember("b"), core.Member{Beat: 2})
+		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
 		if took := n.beat(2); took > n.reader.readInterval()+20*time.Millisecond {
 			t.Errorf("took %s, reads come every %s", took, n.reader.readInterval())
 		}
@@ -142,7 +142,7 @@ func TestStalledWatchInElection(t *testing.T) {
 		n.dcs.set(func(r *register) { r.stalled = true })
 		n.reader.setUrgent(true)
 		for beat := uint64(2); beat < 5; beat++ {
-			n.dcs.put(core.KeyMember("b"), core.Member{Beat: beat})
+			n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: beat})
 			if took := n.beat(beat); took > 130*time.Millisecond {
 				t.Errorf("took %s", took)
 			}
@@ -166,7 +166,7 @@ func TestChangesPutReadsOff(t *testing.T) {
 		beat := uint64(1)
 		for time.Since(began) < n.reader.maxReadInterval()-n.reader.readInterval() {
 			beat++
-			n.dcs.put(core.KeyMember("b"), core.Member{Beat: beat})
+			n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: beat})
 			pass(n.reader.readInterval() / 2)
 		}
 		if got := look(&n.dcs.mu, &n.dcs.reads) - reads; got != 0 {
@@ -174,7 +174,7 @@ func TestChangesPutReadsOff(t *testing.T) {
 		}
 		for time.Since(began) < n.reader.maxReadInterval()+n.reader.readInterval() {
 			beat++
-			n.dcs.put(core.KeyMember("b"), core.Member{Beat: beat})
+			n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: beat})
 			pass(n.reader.readInterval() / 2)
 		}
 		if got := look(&n.dcs.mu, &n.dcs.reads) - reads; got != 1 {
@@ -191,13 +191,13 @@ func TestWatchResumed(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := reading(t)
 				n.dcs.endWatches(why)
-				n.dcs.put(core.KeyMember("b"), core.Member{Beat: 2})
+				n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
 				if took := n.beat(2); took > 2*retryPause {
 					t.Errorf("took %s", took)
 				}
 				pass(10 * time.Millisecond)
 				reads, watches := n.dcs.counts()
-				n.dcs.put(core.KeyMember("b"), core.Member{Beat: 3})
+				n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
 				if took := n.beat(3); took > 10*time.Millisecond || look(&n.dcs.mu, &n.dcs.watches) != watches ||
 					look(&n.dcs.mu, &n.dcs.reads) != reads {
 					t.Errorf(
@@ -223,11 +223,11 @@ func TestCompactedHistory(t *testing.T) {
 		if look(&n.dcs.mu, &n.dcs.reads) > 10*12+5 {
 			t.Errorf("%d reads in 10 s of refused watches", look(&n.dcs.mu, &n.dcs.reads))
 		}
-		n.dcs.put(core.KeyMember("b"), core.Member{Beat: 2})
-		n.dcs.put(core.KeyMember("b"), core.Member{Beat: 3})
+		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
+		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
 		n.beat(3)
 		pass(time.Second)
-		n.dcs.put(core.KeyMember("b"), core.Member{Beat: 4})
+		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 4})
 		if took := n.beat(4); took > 10*time.Millisecond {
 			t.Errorf("took %s", took)
 		}
@@ -241,7 +241,7 @@ func TestReadsFail(t *testing.T) {
 		n := reading(t)
 		n.dcs.set(func(r *register) { r.fault = hangs })
 		pass(10 * time.Second)
-		if age := n.clock().Sub(n.view().SeenAt); age < 9*core.Second {
+		if age := n.clock().Sub(n.view().SeenAt); age < 9*cluster.Second {
 			t.Errorf("the picture claims to be %s old", age)
 		}
 		if n.journal.count("dcs does not answer") != 1 {
@@ -249,7 +249,7 @@ func TestReadsFail(t *testing.T) {
 		}
 		n.dcs.set(func(r *register) { r.fault = works })
 		pass(n.dcsTimeout() + retryPause + 10*time.Millisecond)
-		if age := n.clock().Sub(n.view().SeenAt); age > core.Second || n.journal.count("dcs answers again") != 1 {
+		if age := n.clock().Sub(n.view().SeenAt); age > cluster.Second || n.journal.count("dcs answers again") != 1 {
 			t.Errorf("%s after the end of the outage the picture is %s old", n.dcsTimeout(), age)
 		}
 	})
@@ -261,7 +261,7 @@ func TestUnreadableRecord(t *testing.T) {
 		n := reading(t)
 		n.dcs.set(func(r *register) {
 			r.apply(
-				dcsdata.KeyValue{Key: prefix + core.KeyOperation, Value: []byte("{torn")},
+				dcsdata.KeyValue{Key: prefix + cluster.KeyOperation, Value: []byte("{torn")},
 				dcsdata.KeyValue{Key: prefix + "strange/key", Value: []byte("x")},
 			)
 		})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -32,7 +33,7 @@ const maxRemovals = 100
 
 // beginDismantling asks all members to leave the cluster. With DryRun it only checks whether that
 // is possible.
-func (l *Loop) beginDismantling(ctx context.Context, v *core.View, r status.Request) error {
+func (l *Loop) beginDismantling(ctx context.Context, v *cluster.View, r status.Request) error {
 	s, o, p := l.lastDecisionInput()
 	c, refusal := core.BeginDismantling(s, o, p)
 	switch {
@@ -44,7 +45,7 @@ func (l *Loop) beginDismantling(ctx context.Context, v *core.View, r status.Requ
 		return nil
 	}
 	l.Log.Warn("cluster is being dismantled", "by", r.By)
-	return l.sendRequest(ctx, c.Compares, c.Writes, core.KeyConfig)
+	return l.sendRequest(ctx, c.Compares, c.Writes, cluster.KeyConfig)
 }
 
 // departIfDue begins to leave the cluster as soon as this member has to.
@@ -142,14 +143,14 @@ func (l *Loop) removal(all dcsdata.ReadResult) (transaction, error) {
 // published just before the last transaction removed the other records.
 func (l *Loop) onlyEventsLeft(keys []dcsdata.KeyValue) bool {
 	return !slices.ContainsFunc(keys, func(k dcsdata.KeyValue) bool {
-		return !strings.HasPrefix(k.Key, l.reader.prefix+core.KeyEvents)
+		return !strings.HasPrefix(k.Key, l.reader.prefix+cluster.KeyEvents)
 	})
 }
 
 // removalOf returns the transaction that removes records if they have not changed.
 func removalOf(keys []dcsdata.KeyValue) (t transaction) {
 	for _, k := range keys {
-		t.compares = append(t.compares, core.Compare{Key: k.Key, Rev: k.Rev})
+		t.compares = append(t.compares, cluster.Compare{Key: k.Key, Rev: k.Rev})
 		t.writes = append(t.writes, dcsdata.KeyValue{Key: k.Key})
 	}
 	return t
@@ -158,19 +159,19 @@ func removalOf(keys []dcsdata.KeyValue) (t transaction) {
 // removalOfCluster returns the transaction that removes all records. The history may be too long
 // for one transaction, so it is removed first. The other records are removed together. Otherwise a
 // supervisor that starts in between would find half a cluster.
-func (l *Loop) removalOfCluster(v *core.View, keys []dcsdata.KeyValue) transaction {
+func (l *Loop) removalOfCluster(v *cluster.View, keys []dcsdata.KeyValue) transaction {
 	var history, others []dcsdata.KeyValue
 	for _, k := range keys {
 		gone := dcsdata.KeyValue{Key: k.Key}
-		if strings.HasPrefix(k.Key, l.reader.prefix+core.KeyHistory) {
+		if strings.HasPrefix(k.Key, l.reader.prefix+cluster.KeyHistory) {
 			history = append(history, gone)
 		} else {
 			others = append(others, gone)
 		}
 	}
-	t := transaction{writes: others, compares: []core.Compare{
-		{Key: l.reader.prefix + core.KeyLeader, Rev: v.Leader.Rev},
-		{Key: l.reader.prefix + core.KeyConfig, Rev: v.Config.Rev},
+	t := transaction{writes: others, compares: []cluster.Compare{
+		{Key: l.reader.prefix + cluster.KeyLeader, Rev: v.Leader.Rev},
+		{Key: l.reader.prefix + cluster.KeyConfig, Rev: v.Config.Rev},
 	}}
 	if len(history) > 0 {
 		t.writes = history[:min(len(history), maxRemovals)]

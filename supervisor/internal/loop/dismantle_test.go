@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -23,12 +24,12 @@ func pair(t *testing.T) (a, b *node) {
 	b = newNode(t, "b", a.dcs)
 	b.pg.change(func(s *server) {
 		s.pg = core.Postgres{
-			Status: core.StatusStopped, Role: core.RoleStandby, Empty: true, SystemID: 7001, Timeline: 2, LSN: 100,
+			Status: cluster.StatusStopped, Role: cluster.RoleStandby, Empty: true, SystemID: 7001, Timeline: 2, LSN: 100,
 		}
 	})
 	b.start()
 	await(t, "standby", 20*time.Second, func() bool {
-		return record[core.Member](a.dcs, core.KeyMember("b")).Status == core.StatusRunning
+		return record[cluster.Member](a.dcs, cluster.KeyMember("b")).Status == cluster.StatusRunning
 	})
 	pass(2 * time.Second) // b has seen that the leader renews its leadership
 	return a, b
@@ -46,13 +47,13 @@ func (n *node) result() error {
 func TestDismantle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := pair(t)
-		for e := range core.Epoch(250) {
-			a.dcs.put(core.KeyOfHistory(1000+e), core.History{Epoch: 1000 + e})
+		for e := range cluster.Epoch(250) {
+			a.dcs.put(cluster.KeyOfHistory(1000+e), cluster.History{Epoch: 1000 + e})
 		}
 		if _, err := b.Submit(t.Context(), status.Request{Kind: status.Dismantle, DryRun: true}); err != nil {
 			t.Fatal(err)
 		}
-		if record[core.Config](a.dcs, core.KeyConfig).Dismantling {
+		if record[cluster.Config](a.dcs, cluster.KeyConfig).Dismantling {
 			t.Error("a dry run changed something")
 		}
 		submit(t, b, status.Dismantle)
@@ -60,7 +61,7 @@ func TestDismantle(t *testing.T) {
 		if err := b.result(); !errors.Is(err, ErrDeparts) {
 			t.Fatalf("standby: %v", err)
 		}
-		if pg, _ := b.pg.state(); pg.Status != core.StatusStopped {
+		if pg, _ := b.pg.state(); pg.Status != cluster.StatusStopped {
 			t.Errorf("PostgreSQL of the standby is %s", pg.Status)
 		}
 		pass(10 * time.Second)
@@ -78,7 +79,7 @@ func TestDismantle(t *testing.T) {
 			t.Fatal(err)
 		}
 		a.dcs.set(func(r *register) { // b has published its events at the last moment
-			r.apply(dcsdata.KeyValue{Key: prefix + core.KeyEvents + "b", Value: []byte("{}")})
+			r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyEvents + "b", Value: []byte("{}")})
 		})
 		if err := a.Depart(t.Context()); err != nil {
 			t.Fatal(err)
@@ -87,7 +88,7 @@ func TestDismantle(t *testing.T) {
 			t.Errorf("%d records are left", len(left))
 		}
 		pass(time.Minute)
-		if pg, _ := a.pg.state(); pg.Status != core.StatusRunning || pg.Role != core.RolePrimary || a.pg.armed != 0 {
+		if pg, _ := a.pg.state(); pg.Status != cluster.StatusRunning || pg.Role != cluster.RolePrimary || a.pg.armed != 0 {
 			t.Errorf("PostgreSQL of the leader: %+v", pg)
 		}
 		a.beginAgain()
@@ -107,7 +108,7 @@ func (n *node) beginAgain() {
 	n.start()
 	n.primary()
 	pass(10 * time.Second)
-	if pg, _ := n.pg.state(); pg.PostmasterPID != before.PostmasterPID || record[core.Leader](n.dcs, core.KeyLeader).Epoch != 1 {
+	if pg, _ := n.pg.state(); pg.PostmasterPID != before.PostmasterPID || record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch != 1 {
 		n.t.Errorf("the new cluster has %+v, rule %s", pg, n.rule())
 	}
 }
@@ -127,7 +128,7 @@ func TestDismantlingCancelled(t *testing.T) {
 		}
 		b.restart()
 		pass(10 * time.Second)
-		if a.rule() != "P-100" || record[core.Member](a.dcs, core.KeyMember("b")).Status != core.StatusRunning {
+		if a.rule() != "P-100" || record[cluster.Member](a.dcs, cluster.KeyMember("b")).Status != cluster.StatusRunning {
 			t.Errorf("the leader follows %s, the standby %s", a.rule(), b.rule())
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/stored"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
@@ -19,9 +20,9 @@ func (l *Loop) WriteEvents(ctx context.Context, record []byte) error {
 	if s == nil || s.View == nil || !s.View.Identity.Exists() {
 		return errors.New("the cluster has no identity")
 	}
-	key := l.reader.prefix + core.KeyEvents + l.Policy.Self.Name
+	key := l.reader.prefix + cluster.KeyEvents + l.Policy.Self.Name
 	a := l.sendEncoded(ctx, transaction{
-		compares: []core.Compare{{Key: l.reader.prefix + core.KeyIdentity, Rev: s.View.Identity.Rev}},
+		compares: []cluster.Compare{{Key: l.reader.prefix + cluster.KeyIdentity, Rev: s.View.Identity.Rev}},
 		writes:   []dcsdata.KeyValue{{Key: key, Value: l.reader.seals.addSeal(key, stored.Stamp(record))}},
 	})
 	if a.Outcome != core.OutcomeDone {
@@ -35,13 +36,13 @@ func (l *Loop) WriteEvents(ctx context.Context, record []byte) error {
 func (l *Loop) ReadEvents(ctx context.Context) (map[string][]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.dcsTimeout())
 	defer cancel()
-	read, err := l.DCS.Read(ctx, l.reader.prefix, core.KeyEvents)
+	read, err := l.DCS.Read(ctx, l.reader.prefix, cluster.KeyEvents)
 	if err != nil {
 		return nil, err
 	}
 	records := map[string][]byte{}
 	for _, kv := range read.Keys {
-		name, is := strings.CutPrefix(kv.Key, l.reader.prefix+core.KeyEvents)
+		name, is := strings.CutPrefix(kv.Key, l.reader.prefix+cluster.KeyEvents)
 		if is && l.reader.isGenuine(kv) && stored.Check(kv.Value) == nil {
 			records[name] = kv.Value
 		}
@@ -68,7 +69,7 @@ func (r *reader) noteEvents() {
 // containsEvents reports whether a change contains the events of a member.
 func (r *reader) containsEvents(c dcsdata.Change) bool {
 	for _, k := range c.Keys {
-		if strings.HasPrefix(k.Key, r.prefix+core.KeyEvents) {
+		if strings.HasPrefix(k.Key, r.prefix+cluster.KeyEvents) {
 			return true
 		}
 	}

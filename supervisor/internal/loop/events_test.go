@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -33,13 +33,13 @@ func TestEvents(t *testing.T) {
 		}
 		await(t, "b knows that there are events", time.Second, func() bool { return changes.Load() > before })
 		dcs.set(func(r *register) {
-			r.apply(dcsdata.KeyValue{Key: prefix + core.KeyEvents + "evil", Value: []byte(`{"epoch":9}`)})
+			r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyEvents + "evil", Value: []byte(`{"epoch":9}`)})
 		})
 		records, err := b.ReadEvents(t.Context())
 		if err != nil || len(records) != 1 || !strings.HasPrefix(string(records["a"]), `{"pgvigil_format":1,"epoch":1`) {
 			t.Errorf("b reads %q (%v)", records, err)
 		}
-		dcs.put(core.KeyIdentity, nil)
+		dcs.put(cluster.KeyIdentity, nil)
 		if err := a.WriteEvents(t.Context(), []byte(`{"epoch":2}`)); err == nil {
 			t.Error("a has written a record without a cluster")
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -64,12 +65,12 @@ func (l *Loop) fencePostgres(ctx context.Context) {
 
 // stateAfterFencing returns the state of PostgreSQL after fencing. The end of the WAL is not known
 // until the plugin reports it.
-func stateAfterFencing(pg *core.Postgres, now core.Instant) core.Postgres {
+func stateAfterFencing(pg *core.Postgres, now cluster.Instant) core.Postgres {
 	out := core.Postgres{}
 	if pg != nil {
 		out = *pg
 	}
-	out.At, out.Status, out.Empty = now, core.StatusCrashed, true
+	out.At, out.Status, out.Empty = now, cluster.StatusCrashed, true
 	out.LSN, out.PostmasterPID, out.Receiver, out.Senders = 0, 0, nil, nil
 	return out
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -53,14 +54,14 @@ const (
 // register is an in-memory DCS.
 type register struct {
 	mu        sync.Mutex
-	rev       core.Revision
+	rev       cluster.Revision
 	keys      map[string]dcsdata.KeyValue
 	steps     []dcsdata.Change
 	moved     signal
 	fault     fault
-	stalled   bool          // watches stay open but deliver no changes
-	compacted core.Revision // watches that begin at this revision or earlier are refused
-	ended     int           // how often all watches were ended
+	stalled   bool             // watches stay open but deliver no changes
+	compacted cluster.Revision // watches that begin at this revision or earlier are refused
+	ended     int              // how often all watches were ended
 	endedBy   error
 	gate      chan struct{} // reads wait here after they have taken their data
 	reads     int
@@ -118,7 +119,7 @@ func (r *register) picture(prefix string) dcsdata.ReadResult {
 }
 
 // Commit implements DCS.
-func (r *register) Commit(ctx context.Context, compares []core.Compare, writes []dcsdata.KeyValue) dcsdata.CommitResult {
+func (r *register) Commit(ctx context.Context, compares []cluster.Compare, writes []dcsdata.KeyValue) dcsdata.CommitResult {
 	lane := writes[0].Key
 	r.mu.Lock()
 	f, at := r.fault, time.Now()
@@ -137,7 +138,7 @@ func (r *register) Commit(ctx context.Context, compares []core.Compare, writes [
 	return a
 }
 
-func (r *register) commit(ctx context.Context, f fault, compares []core.Compare, writes []dcsdata.KeyValue) dcsdata.CommitResult {
+func (r *register) commit(ctx context.Context, f fault, compares []cluster.Compare, writes []dcsdata.KeyValue) dcsdata.CommitResult {
 	switch {
 	case f == down:
 		return dcsdata.CommitResult{Outcome: core.OutcomeRefused, Message: "plugin is down"}
@@ -166,7 +167,7 @@ func (r *register) commit(ctx context.Context, f fault, compares []core.Compare,
 }
 
 // existing returns the compared keys that exist. The caller holds mu.
-func (r *register) existing(compares []core.Compare) (out []dcsdata.KeyValue) {
+func (r *register) existing(compares []cluster.Compare) (out []dcsdata.KeyValue) {
 	for _, c := range compares {
 		if kv, there := r.keys[c.Key]; there {
 			out = append(out, kv)
@@ -176,7 +177,7 @@ func (r *register) existing(compares []core.Compare) (out []dcsdata.KeyValue) {
 }
 
 // apply applies writes in one step. A nil value removes the key. The caller holds mu.
-func (r *register) apply(writes ...dcsdata.KeyValue) core.Revision {
+func (r *register) apply(writes ...dcsdata.KeyValue) cluster.Revision {
 	r.rev++
 	c := dcsdata.Change{Revision: r.rev}
 	for _, w := range writes {
@@ -192,7 +193,7 @@ func (r *register) apply(writes ...dcsdata.KeyValue) core.Revision {
 }
 
 // put writes a record on behalf of another client. A nil record removes the key.
-func (r *register) put(key string, rec core.Record) core.Revision {
+func (r *register) put(key string, rec cluster.Record) cluster.Revision {
 	var value []byte
 	if rec != nil {
 		value, _ = json.Marshal(rec) // records can always be encoded
@@ -216,7 +217,7 @@ func (r *register) endWatches(err error) {
 }
 
 // Watch implements DCS.
-func (r *register) Watch(ctx context.Context, prefix string, from core.Revision, changed func(dcsdata.Change)) error {
+func (r *register) Watch(ctx context.Context, prefix string, from cluster.Revision, changed func(dcsdata.Change)) error {
 	r.mu.Lock()
 	r.watches++
 	life := r.ended
@@ -239,7 +240,7 @@ func (r *register) Watch(ctx context.Context, prefix string, from core.Revision,
 }
 
 // since returns the changes since a revision. If the channel is nil, the watch has ended.
-func (r *register) since(from core.Revision, life int) ([]dcsdata.Change, <-chan struct{}, error) {
+func (r *register) since(from cluster.Revision, life int) ([]dcsdata.Change, <-chan struct{}, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
@@ -297,10 +298,10 @@ type server struct {
 	mu       sync.Mutex
 	pg       core.Postgres
 	pid      int
-	armed    core.Instant
+	armed    cluster.Instant
 	moved    signal
 	done     []core.Action
-	killedAt core.Instant
+	killedAt cluster.Instant
 	killedIn int // how many calls of Fence killed PostgreSQL
 	// script replaces what an action does.
 	script map[core.ActionKind]func(context.Context, func(core.Job)) core.Finished
@@ -317,12 +318,12 @@ func newServer(clock Clock) *server {
 		pid:    100,
 		script: map[core.ActionKind]func(context.Context, func(core.Job)) core.Finished{},
 	}
-	s.pg = core.Postgres{Status: core.StatusAbsent, Empty: true}
+	s.pg = core.Postgres{Status: cluster.StatusAbsent, Empty: true}
 	return s
 }
 
 // Observe implements Postgres.
-func (s *server) Observe(ctx context.Context, interval core.Span, report func(core.Postgres)) error {
+func (s *server) Observe(ctx context.Context, interval cluster.Span, report func(core.Postgres)) error {
 	for {
 		pg, moved := s.state()
 		report(pg)
@@ -379,8 +380,8 @@ func (s *server) act(a core.Action) {
 	switch pg := &s.pg; a.Kind {
 	case core.ActBootstrap:
 		*pg = core.Postgres{
-			Status:   core.StatusStopped,
-			Role:     core.RoleStandby,
+			Status:   cluster.StatusStopped,
+			Role:     cluster.RoleStandby,
 			Empty:    true,
 			SystemID: 7001,
 			Timeline: 1,
@@ -388,18 +389,18 @@ func (s *server) act(a core.Action) {
 		}
 	case core.ActStart:
 		s.pid++
-		pg.Status, pg.Role, pg.Empty, pg.Launched, pg.PostmasterPID = core.StatusRunning, core.RoleStandby, false, true, s.pid
+		pg.Status, pg.Role, pg.Empty, pg.Launched, pg.PostmasterPID = cluster.StatusRunning, cluster.RoleStandby, false, true, s.pid
 	case core.ActPromote:
-		pg.Role, pg.Timeline = core.RolePrimary, max(pg.Timeline, a.Timeline)+1
+		pg.Role, pg.Timeline = cluster.RolePrimary, max(pg.Timeline, a.Timeline)+1
 	case core.ActApply:
 		pg.SyncNames, pg.SyncSettled = a.Sync.String(), true
 	case core.ActStop:
-		s.die(core.StatusStopped)
+		s.die(cluster.StatusStopped)
 	}
 }
 
 // die ends every process. The caller holds mu.
-func (s *server) die(as core.Status) {
+func (s *server) die(as cluster.Status) {
 	s.pg.Status, s.pg.Empty, s.pg.Launched, s.pg.PostmasterPID, s.armed = as, true, false, 0, 0
 	s.killedAt = s.clock()
 }
@@ -412,7 +413,7 @@ func (s *server) did() []core.ActionKind {
 }
 
 // Arm implements Fencer.
-func (s *server) Arm(_ context.Context, until core.Instant) error {
+func (s *server) Arm(_ context.Context, until cluster.Instant) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.armErr != nil {
@@ -447,7 +448,7 @@ func (s *server) Fence(ctx context.Context) error {
 	if s.fenceErr != nil {
 		return s.fenceErr
 	}
-	s.die(core.StatusCrashed)
+	s.die(cluster.StatusCrashed)
 	s.moved.send()
 	return nil
 }
@@ -456,7 +457,7 @@ func (s *server) Fence(ctx context.Context) error {
 type dog struct {
 	mu      sync.Mutex
 	refuses bool
-	until   core.Instant
+	until   cluster.Instant
 }
 
 func (d *dog) Ready() bool {
@@ -467,7 +468,7 @@ func (d *dog) Ready() bool {
 
 func (d *dog) Pending() bool { return false }
 
-func (d *dog) SetDeadline(until core.Instant) {
+func (d *dog) SetDeadline(until cluster.Instant) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.until = until
@@ -477,7 +478,7 @@ func (d *dog) Changed() <-chan struct{} { return nil }
 
 func (d *dog) Status() status.Watchdog { return status.Watchdog{} }
 
-func (d *dog) held() core.Instant {
+func (d *dog) held() cluster.Instant {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.until
@@ -494,7 +495,7 @@ type peers struct {
 	beat      *core.Heartbeat
 	tells     int
 	watched   string
-	after     core.Span
+	after     cluster.Span
 	probed    *core.Peer
 	promises  []core.Promise
 }
@@ -520,7 +521,7 @@ func (p *peers) change(f func(*peers)) {
 	}
 }
 
-func (p *peers) SetMembers(members []core.Versioned[core.Member]) {
+func (p *peers) SetMembers(members []cluster.Versioned[cluster.Member]) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.met = nil
@@ -536,7 +537,7 @@ func (p *peers) SetHeartbeat(beat *core.Heartbeat) {
 	p.tells++
 }
 
-func (p *peers) WatchForSilence(name string, after core.Span) {
+func (p *peers) WatchForSilence(name string, after cluster.Span) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.watched, p.after = name, after
@@ -571,14 +572,14 @@ func (*router) Name() string { return "router" }
 
 func (r *router) IsPooler() bool { return look(&r.mu, &r.pools) }
 
-func (r *router) Pause(context.Context, core.Epoch, core.Span, core.Span) error {
+func (r *router) Pause(context.Context, cluster.Epoch, cluster.Span, cluster.Span) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.asked = append(r.asked, "pause")
 	return r.stuck
 }
 
-func (r *router) Resume(context.Context, core.Epoch) error {
+func (r *router) Resume(context.Context, cluster.Epoch) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.asked = append(r.asked, "resume with primary "+r.last.Primary.Name)

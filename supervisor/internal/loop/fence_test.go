@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -17,16 +18,16 @@ func TestFenceReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, "a", newRegister())
 		n.handleReport(t.Context(), core.Postgres{
-			Status: core.StatusRunning, Role: core.RolePrimary, PostmasterPID: 7, SystemID: 1, LSN: 500, Timeline: 2,
+			Status: cluster.StatusRunning, Role: cluster.RolePrimary, PostmasterPID: 7, SystemID: 1, LSN: 500, Timeline: 2,
 			Senders: []core.Sender{{Member: "b"}},
 		})
 		n.fencePostgres(t.Context())
 		n.lanes.wait()
 		pg := n.observation().Postgres
-		if pg.Status != core.StatusCrashed || !pg.Empty || pg.LSN != 0 || pg.PostmasterPID != 0 || pg.Senders != nil {
+		if pg.Status != cluster.StatusCrashed || !pg.Empty || pg.LSN != 0 || pg.PostmasterPID != 0 || pg.Senders != nil {
 			t.Errorf("report %+v", pg)
 		}
-		if pg.Role != core.RolePrimary || pg.SystemID != 1 || pg.Timeline != 2 || pg.At != n.clock() {
+		if pg.Role != cluster.RolePrimary || pg.SystemID != 1 || pg.Timeline != 2 || pg.At != n.clock() {
 			t.Errorf("report %+v", pg)
 		}
 	})
@@ -42,14 +43,14 @@ func TestReportFromBeforeTheFence(t *testing.T) {
 		n.lanes.wait()
 		n.handleReport(
 			t.Context(),
-			core.Postgres{At: before, Status: core.StatusRunning, Role: core.RolePrimary, PostmasterPID: 7},
+			core.Postgres{At: before, Status: cluster.StatusRunning, Role: cluster.RolePrimary, PostmasterPID: 7},
 		)
-		if pg := n.observation().Postgres; pg.Status != core.StatusCrashed {
+		if pg := n.observation().Postgres; pg.Status != cluster.StatusCrashed {
 			t.Errorf("report %+v", pg)
 		}
 		n.handleReport(
 			t.Context(),
-			core.Postgres{At: n.clock().Add(core.Second), Status: core.StatusRunning, PostmasterPID: 8},
+			core.Postgres{At: n.clock().Add(cluster.Second), Status: cluster.StatusRunning, PostmasterPID: 8},
 		)
 		if pg := n.observation().Postgres; pg.PostmasterPID != 8 || pg.At != n.clock() {
 			t.Errorf("report %+v", pg)
@@ -72,11 +73,11 @@ func TestFenceRetried(t *testing.T) {
 		if tries := n.journal.count("fencing failed") - first; tries < 15 || tries > 20 {
 			t.Errorf("%d tries in 2 s", tries)
 		}
-		if s := n.Snapshot(); s.Postgres.Status != core.StatusRunning {
+		if s := n.Snapshot(); s.Postgres.Status != cluster.StatusRunning {
 			t.Errorf("shown as %s", s.Postgres.Status)
 		}
 		n.pg.change(func(s *server) { s.fenceErr = nil })
-		await(t, "death", time.Second, func() bool { pg, _ := n.pg.state(); return pg.Status == core.StatusCrashed })
+		await(t, "death", time.Second, func() bool { pg, _ := n.pg.state(); return pg.Status == cluster.StatusCrashed })
 	})
 }
 
@@ -89,7 +90,7 @@ func TestFenceOutlivesContext(t *testing.T) {
 		n.fencePostgres(ctx)
 		cancel()
 		n.lanes.wait()
-		if pg, _ := n.pg.state(); pg.Status != core.StatusCrashed {
+		if pg, _ := n.pg.state(); pg.Status != cluster.StatusCrashed {
 			t.Errorf("PostgreSQL is %q", pg.Status)
 		}
 	})
@@ -110,7 +111,7 @@ func TestFenceTimeout(t *testing.T) {
 }
 
 func running(pid int) core.Postgres {
-	return core.Postgres{Status: core.StatusRunning, Role: core.RoleStandby, PostmasterPID: pid, Launched: true}
+	return core.Postgres{Status: cluster.StatusRunning, Role: cluster.RoleStandby, PostmasterPID: pid, Launched: true}
 }
 
 // Ensure the loop reads the launcher's state only when PostgreSQL was restarted.

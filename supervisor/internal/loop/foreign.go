@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -33,7 +33,7 @@ func (r *reader) removeRecords(ctx context.Context, p dcsdata.ReadResult, foreig
 			removals = append(removals, dcsdata.KeyValue{Key: kv.Key})
 		}
 	}
-	a := r.DCS.Commit(ctx, []core.Compare{{Key: foreign.Key, Rev: foreign.Rev}}, removals)
+	a := r.DCS.Commit(ctx, []cluster.Compare{{Key: foreign.Key, Rev: foreign.Rev}}, removals)
 	r.Log.Error(
 		"somebody else overwrote the cluster's records: the supervisor removes the records, and the members write them again",
 		"key",
@@ -51,7 +51,7 @@ func (r *reader) removeRecords(ctx context.Context, p dcsdata.ReadResult, foreig
 // for one transaction.
 func (r *reader) isWrittenAgain(kv dcsdata.KeyValue) bool {
 	key := strings.TrimPrefix(kv.Key, r.prefix)
-	ofMember := isOperationKey(key) || strings.HasPrefix(key, core.KeyMembers) ||
-		strings.HasPrefix(key, core.KeyBallots)
+	ofMember := isOperationKey(key) || strings.HasPrefix(key, cluster.KeyMembers) ||
+		strings.HasPrefix(key, cluster.KeyBallots)
 	return decidesLeadership(key) || ofMember && r.seals.checkSeal(kv.Key, kv.Value) == nil
 }

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -22,25 +22,25 @@ import (
 // leader, some are nonsense.
 func evil(t *testing.T, key string) [][]byte {
 	t.Helper()
-	records := map[string]core.Record{
-		core.KeyLeader: core.Leader{
+	records := map[string]cluster.Record{
+		cluster.KeyLeader: cluster.Leader{
 			Holder:   "evil",
 			Token:    "x",
 			Epoch:    9,
-			TTL:      3 * core.Second,
+			TTL:      3 * cluster.Second,
 			LSN:      1 << 40,
 			Timeline: 9,
 		},
-		core.KeyEpoch:    core.EpochRecord{Epoch: 9, Timeline: 9},
-		core.KeyIdentity: core.Identity{SystemID: 666},
-		core.KeyConfig:   core.Config{Paused: true},
+		cluster.KeyEpoch:    cluster.EpochRecord{Epoch: 9, Timeline: 9},
+		cluster.KeyIdentity: cluster.Identity{SystemID: 666},
+		cluster.KeyConfig:   cluster.Config{Paused: true},
 	}
 	text, err := json.Marshal(records[key])
 	if err != nil {
 		t.Fatal(err)
 	}
 	forged := strings.TrimSuffix(string(text), "}") + `,"seal":"` + strings.Repeat("A", 43) + `"}`
-	if key != core.KeyLeader {
+	if key != cluster.KeyLeader {
 		return [][]byte{[]byte(forged)}
 	}
 	return [][]byte{text, []byte(forged), []byte("nonsense"), []byte("{}")}
@@ -55,19 +55,19 @@ func (n *node) share(secret string) {
 // TestForeignRecordsThatDecide overwrites each record that decides who leads. The primary must keep
 // running, and the members must write the records again.
 func TestForeignRecordsThatDecide(t *testing.T) {
-	for _, key := range []string{core.KeyLeader, core.KeyEpoch, core.KeyIdentity, core.KeyConfig} {
+	for _, key := range []string{cluster.KeyLeader, cluster.KeyEpoch, cluster.KeyIdentity, cluster.KeyConfig} {
 		for i, value := range evil(t, key) {
 			t.Run(fmt.Sprint(key, " ", i), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					dcs := newRegister()
 					a, b := startPair(t, dcs, "the secret of the cluster")
-					epoch := record[core.Leader](dcs, core.KeyLeader).Epoch
+					epoch := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
 					dcs.set(func(r *register) { r.apply(dcsdata.KeyValue{Key: prefix + key, Value: value}) })
 					await(t, "records written anew", 10*time.Second, func() bool {
-						l := record[core.Leader](dcs, core.KeyLeader)
+						l := record[cluster.Leader](dcs, cluster.KeyLeader)
 						return l.Holder == "a" && l.Epoch > epoch &&
-							record[core.Identity](dcs, core.KeyIdentity).SystemID == 7001 &&
-							!record[core.Config](dcs, core.KeyConfig).Paused &&
+							record[cluster.Identity](dcs, cluster.KeyIdentity).SystemID == 7001 &&
+							!record[cluster.Config](dcs, cluster.KeyConfig).Paused &&
 							a.rule() == "P-100"
 					})
 					pass(3 * time.Second)
@@ -89,16 +89,16 @@ func TestFloodOfForeignRecords(t *testing.T) {
 		a.share("the secret of the cluster")
 		a.start()
 		a.primary()
-		epoch := record[core.Leader](dcs, core.KeyLeader).Epoch
+		epoch := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
 		dcs.set(func(r *register) {
 			for i := range 200 {
 				r.apply(dcsdata.KeyValue{Key: fmt.Sprint(prefix, "members/evil", i), Value: []byte("{}")})
 				r.apply(dcsdata.KeyValue{Key: fmt.Sprint(prefix, "junk/", i), Value: []byte("{}")})
 			}
-			r.apply(dcsdata.KeyValue{Key: prefix + core.KeyLeader, Value: []byte("nonsense")})
+			r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyLeader, Value: []byte("nonsense")})
 		})
 		await(t, "records written anew", 10*time.Second, func() bool {
-			l := record[core.Leader](dcs, core.KeyLeader)
+			l := record[cluster.Leader](dcs, cluster.KeyLeader)
 			return l.Holder == "a" && l.Epoch > epoch && a.rule() == "P-100"
 		})
 		if said := a.journal.count("record in the dcs ignored"); said > maxComplaints {
@@ -121,7 +121,7 @@ func startPair(t *testing.T, dcs *register, secret string) (a, b *node) {
 	a.start()
 	a.primary()
 	b.start()
-	await(t, "second member", 10*time.Second, func() bool { return record[core.Member](dcs, "members/b").Name == "b" })
+	await(t, "second member", 10*time.Second, func() bool { return record[cluster.Member](dcs, "members/b").Name == "b" })
 	return a, b
 }
 
@@ -131,12 +131,12 @@ func TestSecretAddedMemberByMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dcs := newRegister()
 		a, b := startPair(t, dcs, "")
-		epoch := record[core.Leader](dcs, core.KeyLeader).Epoch
+		epoch := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
 		for _, n := range []*node{b, a} {
 			n.seals = Seals{[]byte("the secret of the cluster")}
 			n.restart()
 			pass(5 * time.Second)
-			if l := record[core.Leader](dcs, core.KeyLeader); l.Holder != "a" || l.Epoch != epoch ||
+			if l := record[cluster.Leader](dcs, cluster.KeyLeader); l.Holder != "a" || l.Epoch != epoch ||
 				a.pg.killedIn > 0 ||
 				a.rule() != "P-100" {
 				t.Fatalf("after %s: %+v, killed %d times, %s", n.name, l, a.pg.killedIn, a.rule())
@@ -149,10 +149,10 @@ func TestSecretAddedMemberByMember(t *testing.T) {
 		a.start()
 		leader := a
 		await(t, "the next leadership, whose records are all sealed", 20*time.Second, func() bool {
-			if record[core.Leader](dcs, core.KeyLeader).Holder == "b" {
+			if record[cluster.Leader](dcs, cluster.KeyLeader).Holder == "b" {
 				leader = b
 			}
-			return record[core.Leader](dcs, core.KeyLeader).Epoch > epoch && leader.rule() == "P-100"
+			return record[cluster.Leader](dcs, cluster.KeyLeader).Epoch > epoch && leader.rule() == "P-100"
 		})
 		for _, n := range []*node{a, b} {
 			await(t, n.name+" demands seals", time.Minute, func() bool {
@@ -161,14 +161,14 @@ func TestSecretAddedMemberByMember(t *testing.T) {
 			})
 		}
 		b.restart()
-		epoch = record[core.Leader](dcs, core.KeyLeader).Epoch
+		epoch = record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
 		dcs.set(
 			func(r *register) {
-				r.apply(dcsdata.KeyValue{Key: prefix + core.KeyLeader, Value: evil(t, core.KeyLeader)[0]})
+				r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyLeader, Value: evil(t, cluster.KeyLeader)[0]})
 			},
 		)
 		await(t, "records written anew", 10*time.Second, func() bool {
-			l := record[core.Leader](dcs, core.KeyLeader)
+			l := record[cluster.Leader](dcs, cluster.KeyLeader)
 			return l.Holder == leader.name && l.Epoch > epoch && leader.rule() == "P-100"
 		})
 	})
@@ -183,14 +183,14 @@ func TestForeignRecordBeforeTheCluster(t *testing.T) {
 		a, b := startPair(t, dcs, "the secret of the cluster")
 		pass(5 * time.Second)
 		b.restart()
-		epoch := record[core.Leader](dcs, core.KeyLeader).Epoch
+		epoch := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
 		dcs.set(
 			func(r *register) {
-				r.apply(dcsdata.KeyValue{Key: prefix + core.KeyLeader, Value: evil(t, core.KeyLeader)[0]})
+				r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyLeader, Value: evil(t, cluster.KeyLeader)[0]})
 			},
 		)
 		await(t, "records written anew", 10*time.Second, func() bool {
-			l := record[core.Leader](dcs, core.KeyLeader)
+			l := record[cluster.Leader](dcs, cluster.KeyLeader)
 			return l.Holder == "a" && l.Epoch > epoch && a.rule() == "P-100"
 		})
 		if a.pg.killedIn > 0 {
@@ -209,12 +209,12 @@ func TestReplayedOperation(t *testing.T) {
 		if _, err := a.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"}); err != nil {
 			t.Fatal(err)
 		}
-		old := dcs.value(core.KeyReinits)
+		old := dcs.value(cluster.KeyReinits)
 		await(t, "end of the operation", 10*time.Second, func() bool {
-			return record[core.Reinits](dcs, core.KeyReinits).Of("b").State == core.Done
+			return record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
 		})
 		pass(time.Second)
-		dcs.set(func(r *register) { r.apply(dcsdata.KeyValue{Key: prefix + core.KeyReinits, Value: old}) })
+		dcs.set(func(r *register) { r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyReinits, Value: old}) })
 		for range 100 {
 			pass(50 * time.Millisecond)
 			for _, n := range []*node{a, b} {
@@ -223,12 +223,12 @@ func TestReplayedOperation(t *testing.T) {
 				}
 			}
 		}
-		await(t, "end of the old record", 30*time.Second, func() bool { return dcs.value(core.KeyReinits) == nil })
+		await(t, "end of the old record", 30*time.Second, func() bool { return dcs.value(cluster.KeyReinits) == nil })
 		if _, err := a.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"}); err != nil {
 			t.Errorf("a new operation: %v", err)
 		}
 		await(t, "end of the new operation", 10*time.Second, func() bool {
-			return record[core.Reinits](dcs, core.KeyReinits).Of("b").State == core.Done
+			return record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
 		})
 	})
 }
@@ -239,17 +239,17 @@ func TestReplayedBallot(t *testing.T) {
 		prefix: "/x/", log: slog.New(slog.DiscardHandler), complaints: &complaints{}, believed: &believed{},
 		seals: Seals{[]byte("secret")}, strict: true, self: "a",
 	}
-	write := func(b core.Ballot, seen core.Revision) []byte {
-		kvs, err := c.encodeWrites([]core.Write{{Key: core.KeyBallot("b"), Record: b}}, seen)
+	write := func(b cluster.Ballot, seen cluster.Revision) []byte {
+		kvs, err := c.encodeWrites([]cluster.Write{{Key: cluster.KeyBallot("b"), Record: b}}, seen)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return kvs[0].Value
 	}
-	cast, withdrawn := write(core.Ballot{Epoch: 3, LSN: 9}, 10), write(core.Ballot{Epoch: 3, Withdrawn: true}, 12)
+	cast, withdrawn := write(cluster.Ballot{Epoch: 3, LSN: 9}, 10), write(cluster.Ballot{Epoch: 3, Withdrawn: true}, 12)
 	for _, step := range []struct {
 		value []byte
-		rev   core.Revision
+		rev   cluster.Revision
 		want  int // ballots in the view
 	}{{cast, 11, 1}, {cast, 11, 1}, {withdrawn, 13, 1}, {cast, 14, 0}, {withdrawn, 13, 1}} {
 		v, _ := c.buildView(
@@ -281,15 +281,15 @@ func TestSecretReplacedMemberByMember(t *testing.T) {
 			t.Fatal(err)
 		}
 		await(t, "end of the operation", 10*time.Second, func() bool {
-			return record[core.Reinits](dcs, core.KeyReinits).Of("b").State == core.Done
+			return record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
 		})
-		epoch := record[core.Leader](dcs, core.KeyLeader).Epoch
+		epoch := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
 		for _, secrets := range []Seals{{old, fresh}, {fresh, old}, {fresh}} {
 			for _, n := range []*node{b, a} {
 				n.seals = secrets
 				n.restart()
 				pass(5 * time.Second)
-				if l := record[core.Leader](dcs, core.KeyLeader); l.Holder != "a" || l.Epoch != epoch ||
+				if l := record[cluster.Leader](dcs, cluster.KeyLeader); l.Holder != "a" || l.Epoch != epoch ||
 					a.pg.killedIn > 0 || a.rule() != "P-100" {
 					t.Fatalf("after %s: %+v, killed %d times, %s", n.name, l, a.pg.killedIn, a.rule())
 				}
@@ -319,10 +319,10 @@ func TestSealedAgainAfterConflict(t *testing.T) {
 		dcs.set(func(r *register) { r.gate = gate })
 		a.restart()
 		pass(100 * time.Millisecond)
-		dcs.set(func(r *register) { r.gate = nil; r.apply(r.keys[prefix+core.KeyLeader]) })
+		dcs.set(func(r *register) { r.gate = nil; r.apply(r.keys[prefix+cluster.KeyLeader]) })
 		close(gate)
 		await(t, "new seal", time.Second, func() bool {
-			return !a.seals.isFormerSeal(prefix+core.KeyEpoch, dcs.value(core.KeyEpoch))
+			return !a.seals.isFormerSeal(prefix+cluster.KeyEpoch, dcs.value(cluster.KeyEpoch))
 		})
 	})
 }
@@ -337,11 +337,11 @@ func TestWrongSecret(t *testing.T) {
 		b.share("another secret")
 		a.start()
 		a.primary()
-		before := record[core.Leader](dcs, core.KeyLeader).Epoch
+		before := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
 		b.start()
 		pass(20 * time.Second)
-		if now := record[core.Leader](dcs, core.KeyLeader); now.Holder != "a" || now.Epoch != before ||
-			record[core.Member](dcs, "members/b").Name != "" {
+		if now := record[cluster.Leader](dcs, cluster.KeyLeader); now.Holder != "a" || now.Epoch != before ||
+			record[cluster.Member](dcs, "members/b").Name != "" {
 			t.Errorf("%+v", now)
 		}
 		if b.journal.count("does not have")+b.journal.count("secret of this host") == 0 {

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -23,7 +23,7 @@ const newer = `{"pgvigil_format":2,"epoch":"changed"}`
 // TestRecordOfNewerRelease ensures that the members name a record of a newer release, and neither
 // replace it nor take the leadership beside it.
 func TestRecordOfNewerRelease(t *testing.T) {
-	for _, key := range []string{core.KeyLeader, core.KeyEpoch, core.KeyConfig, core.KeySettings, core.KeyOfHistory(1)} {
+	for _, key := range []string{cluster.KeyLeader, cluster.KeyEpoch, cluster.KeyConfig, cluster.KeySettings, cluster.KeyOfHistory(1)} {
 		for _, secret := range []string{"", "the secret of the cluster"} {
 			t.Run(key+" "+secret, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestMemberOfNewerRelease(t *testing.T) {
 		a, _ := startPair(t, dcs, "the secret of the cluster")
 		dcs.set(func(r *register) {
 			r.apply(dcsdata.KeyValue{Key: prefix + "members/c", Value: a.seals.addSeal(prefix+"members/c", []byte(newer))},
-				dcsdata.KeyValue{Key: prefix + core.KeySchedule, Value: []byte(newer)})
+				dcsdata.KeyValue{Key: prefix + cluster.KeySchedule, Value: []byte(newer)})
 		})
 		pass(20 * time.Second)
 		if a.rule() != "P-100" || a.dcsProblem() != "" || a.journal.count("format 2 of a newer pgvigil") != 1 {
@@ -113,14 +113,14 @@ func TestSecretKeepsOldRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 		await(t, "end of the operation", 10*time.Second, func() bool {
-			return record[core.Reinits](dcs, core.KeyReinits).Of("b").State == core.Done
+			return record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
 		})
-		done := core.Operation{ID: "1", Kind: core.Switchover, From: "b", To: "a", State: core.Done}
-		dcs.put(core.KeyOperation, done)
-		dcs.put(core.KeyRestart, core.RollingRestart{Operation: done})
-		dcs.put(core.KeyPast, core.PastOperations{Operations: []core.PastOperation{{Operation: done}}})
-		dcs.put(core.KeySchedule, core.Schedule{Operations: []core.ScheduledOperation{{Operation: done}}})
-		dcs.put(core.KeySettings, core.ClusterSettings{Revisions: []core.SettingsRevision{{Number: 1, State: core.Done}}})
+		done := cluster.Operation{ID: "1", Kind: cluster.Switchover, From: "b", To: "a", State: cluster.Done}
+		dcs.put(cluster.KeyOperation, done)
+		dcs.put(cluster.KeyRestart, cluster.RollingRestart{Operation: done})
+		dcs.put(cluster.KeyPast, cluster.PastOperations{Operations: []cluster.PastOperation{{Operation: done}}})
+		dcs.put(cluster.KeySchedule, cluster.Schedule{Operations: []cluster.ScheduledOperation{{Operation: done}}})
+		dcs.put(cluster.KeySettings, cluster.ClusterSettings{Revisions: []cluster.SettingsRevision{{Number: 1, State: cluster.Done}}})
 		pass(time.Second)
 		past := func(n *node) []any {
 			v := n.Snapshot().View
@@ -156,11 +156,11 @@ func TestForeignRecordGetsNoSeal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dcs := newRegister()
 		a, _ := startPair(t, dcs, "the secret of the cluster")
-		dcs.put(core.KeyOperation, core.Operation{ID: "evil", Kind: core.Failover, To: "b", State: core.Pending})
+		dcs.put(cluster.KeyOperation, cluster.Operation{ID: "evil", Kind: cluster.Failover, To: "b", State: cluster.Pending})
 		a.seals = append(a.seals, []byte("the next secret of the cluster"))
 		a.restart()
 		pass(20 * time.Second)
-		if value := dcs.value(core.KeyOperation); a.seals.checkSeal(prefix+core.KeyOperation, value) == nil {
+		if value := dcs.value(cluster.KeyOperation); a.seals.checkSeal(prefix+cluster.KeyOperation, value) == nil {
 			t.Errorf("sealed: %s", value)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -15,7 +16,7 @@ import (
 func TestTickHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, "a", newRegister())
-		n.Policy.TTL = 30 * core.Second // the leadership outlasts the hang
+		n.Policy.TTL = 30 * cluster.Second // the leadership outlasts the hang
 		n.quorum()
 		hang, works := make(chan struct{}), make(chan struct{})
 		n.Ticked = func(*status.Snapshot) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging/logtest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -21,7 +22,9 @@ const prefix = "/service/demo/"
 // bubbleClock returns a CLOCK_BOOTTIME that follows the time of the synctest bubble.
 func bubbleClock() Clock {
 	start := time.Now()
-	return func() core.Instant { return core.Instant(100*core.Second) + core.Instant(time.Since(start)) }
+	return func() cluster.Instant {
+		return cluster.Instant(100*cluster.Second) + cluster.Instant(time.Since(start))
+	}
 }
 
 // journal is a log that tests can search.
@@ -92,8 +95,8 @@ func (n *node) renew() {
 				Port:     5432,
 				Priority: 1,
 			},
-			TTL: 3 * core.Second, DriftPPM: 10_000, MaximumLag: 1 << 20, StopPatience: 2 * core.Second,
-			StartTimeout: 60 * core.Second, Reclone: true, Routers: true,
+			TTL: 3 * cluster.Second, DriftPPM: 10_000, MaximumLag: 1 << 20, StopPatience: 2 * cluster.Second,
+			StartTimeout: 60 * cluster.Second, Reclone: true, Routers: true,
 		},
 	})
 	n.t.Cleanup(func() { store.Close() })
@@ -138,7 +141,7 @@ func await(t *testing.T, what string, within time.Duration, holds func() bool) {
 // pass waits for some time in the time of the bubble.
 func pass(d time.Duration) { <-time.After(d) }
 
-func (n *node) rule() core.RuleID {
+func (n *node) rule() cluster.RuleID {
 	s := n.Snapshot()
 	if s == nil {
 		return ""
@@ -152,7 +155,7 @@ func (n *node) primary() {
 	await(n.t, "primary", 20*time.Second, func() bool {
 		s := n.Snapshot()
 		return s != nil && s.Reason.Rule == "P-100" && s.View != nil && len(s.View.History) > 0 &&
-			record[core.Member](n.dcs, "members/"+n.name).Role == core.RolePrimary
+			record[cluster.Member](n.dcs, "members/"+n.name).Role == cluster.RolePrimary
 	})
 }
 

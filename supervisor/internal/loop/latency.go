@@ -5,7 +5,7 @@ package loop
 import (
 	"sync"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -15,7 +15,7 @@ type latencies struct {
 	of status.Latency
 }
 
-func (s *latencies) addCall(took core.Span) {
+func (s *latencies) addCall(took cluster.Span) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.of.Add(took)

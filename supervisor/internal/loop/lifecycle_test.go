@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -28,7 +29,7 @@ func TestWarningsInRecord(t *testing.T) {
 		n.Warnings = func() []string { return *warnings.Load() }
 		n.start()
 		n.primary()
-		published := func() []string { return record[core.Member](n.dcs, core.KeyMember("a")).Warnings }
+		published := func() []string { return record[cluster.Member](n.dcs, cluster.KeyMember("a")).Warnings }
 		await(t, "the warning", time.Second, func() bool { return len(published()) == 1 })
 		warnings.Store(new([]string))
 		await(t, "no warning", 5*time.Second, func() bool { return len(published()) == 0 })
@@ -50,10 +51,10 @@ func TestCreateCluster(t *testing.T) {
 		if diff := cmp.Diff(want, n.pg.did()); diff != "" {
 			t.Errorf("actions (-want +got):\n%s", diff)
 		}
-		if got := record[core.Identity](n.dcs, core.KeyIdentity).SystemID; got != 7001 {
+		if got := record[cluster.Identity](n.dcs, cluster.KeyIdentity).SystemID; got != 7001 {
 			t.Errorf("identity %d", got)
 		}
-		if h := record[core.History](n.dcs, core.KeyOfHistory(1)); h.Leader != "a" || h.Timeline != 2 {
+		if h := record[cluster.History](n.dcs, cluster.KeyOfHistory(1)); h.Leader != "a" || h.Timeline != 2 {
 			t.Errorf("history %+v", h)
 		}
 		s := n.Snapshot()
@@ -65,7 +66,7 @@ func TestCreateCluster(t *testing.T) {
 		}
 		await(t, "router told", time.Second, func() bool {
 			r := n.router.told()
-			return r.Primary != nil && r.Primary.Name == "a" && r.OwnRole == core.RolePrimary
+			return r.Primary != nil && r.Primary.Name == "a" && r.OwnRole == cluster.RolePrimary
 		})
 	})
 }
@@ -78,15 +79,15 @@ func TestSteadyState(t *testing.T) {
 		n.start()
 		n.primary()
 		pass(time.Second)
-		renewals, ticks := len(n.dcs.sentTo(core.KeyLeader)), n.Snapshot().Tick
+		renewals, ticks := len(n.dcs.sentTo(cluster.KeyLeader)), n.Snapshot().Tick
 		pass(30 * time.Second)
-		if got := len(n.dcs.sentTo(core.KeyLeader)) - renewals; got < 39 || got > 41 {
+		if got := len(n.dcs.sentTo(cluster.KeyLeader)) - renewals; got < 39 || got > 41 {
 			t.Errorf("%d renewals in 10 TTL, want 40", got)
 		}
 		if got := n.Snapshot().Tick - ticks; got > 130 {
 			t.Errorf("%d ticks in 30 s", got)
 		}
-		for _, c := range n.dcs.sentTo(core.KeyLeader) {
+		for _, c := range n.dcs.sentTo(cluster.KeyLeader) {
 			if c.answer.Outcome != core.OutcomeDone {
 				t.Errorf("a renewal ended with %+v", c.answer)
 			}
@@ -114,13 +115,13 @@ func outage(t *testing.T, f fault) {
 	n.dcs.set(func(r *register) { r.fault = f })
 	pass(time.Millisecond)
 	ticks := n.Snapshot().Tick
-	await(t, "death", 4*time.Second, func() bool { pg, _ := n.pg.state(); return pg.Status == core.StatusCrashed })
+	await(t, "death", 4*time.Second, func() bool { pg, _ := n.pg.state(); return pg.Status == cluster.StatusCrashed })
 	hold := n.Snapshot().Hold
 	if n.journal.count("rule=F-010") != 1 {
 		t.Errorf("rule %s", n.rule())
 	}
 	due := hold.Deadline.Add(-n.Policy.FenceMargin())
-	if late := look(&n.pg.mu, &n.pg.killedAt).Sub(due); late < 0 || late > 5*core.Millisecond {
+	if late := look(&n.pg.mu, &n.pg.killedAt).Sub(due); late < 0 || late > 5*cluster.Millisecond {
 		t.Errorf("killed %s after the fence was due", late)
 	}
 	if look(&n.pg.mu, &n.pg.killedAt) >= hold.Deadline {
@@ -132,7 +133,7 @@ func outage(t *testing.T, f fault) {
 	}
 	n.dcs.set(func(r *register) { r.fault = works })
 	n.primary()
-	if e := record[core.Leader](n.dcs, core.KeyLeader).Epoch; e != 2 {
+	if e := record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch; e != 2 {
 		t.Errorf("epoch %d after the outage, want 2", e)
 	}
 }
@@ -148,10 +149,10 @@ func TestShortOutage(t *testing.T) {
 		pass(1400 * time.Millisecond)
 		n.dcs.set(func(r *register) { r.fault = works })
 		pass(10 * time.Second)
-		if now, _ := n.pg.state(); now.PostmasterPID != pg.PostmasterPID || now.Role != core.RolePrimary {
+		if now, _ := n.pg.state(); now.PostmasterPID != pg.PostmasterPID || now.Role != cluster.RolePrimary {
 			t.Errorf("PostgreSQL is %+v after a short outage", now)
 		}
-		if e := record[core.Leader](n.dcs, core.KeyLeader).Epoch; e != 1 {
+		if e := record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch; e != 1 {
 			t.Errorf("epoch %d, want 1", e)
 		}
 	})
@@ -181,7 +182,7 @@ func TestRestartResumes(t *testing.T) {
 		if err := n.crash(); !errors.Is(err, context.Canceled) {
 			t.Errorf("Run returned %v", err)
 		}
-		if pg, _ := n.pg.state(); pg.Role != core.RolePrimary || pg.Status != core.StatusRunning {
+		if pg, _ := n.pg.state(); pg.Role != cluster.RolePrimary || pg.Status != cluster.StatusRunning {
 			t.Errorf("left %+v", pg)
 		}
 		if look(&n.pg.mu, &n.pg.armed) == 0 {
@@ -192,7 +193,7 @@ func TestRestartResumes(t *testing.T) {
 		n.start()
 		n.primary()
 		pass(10 * time.Second)
-		if e := record[core.Leader](n.dcs, core.KeyLeader).Epoch; e != 1 || look(&n.pg.mu, &n.pg.killedIn) != 0 {
+		if e := record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch; e != 1 || look(&n.pg.mu, &n.pg.killedIn) != 0 {
 			t.Errorf("epoch %d, killed %d times", e, look(&n.pg.mu, &n.pg.killedIn))
 		}
 		if again := n.pg.did()[done:]; slices.ContainsFunc(again, func(k core.ActionKind) bool { return k != core.ActApply }) {
@@ -210,7 +211,7 @@ type lateReports struct {
 	after time.Duration
 }
 
-func (l lateReports) Observe(ctx context.Context, interval core.Span, report func(core.Postgres)) error {
+func (l lateReports) Observe(ctx context.Context, interval cluster.Span, report func(core.Postgres)) error {
 	sleep.WithContext(ctx, l.after)
 	return l.server.Observe(ctx, interval, report)
 }
@@ -243,7 +244,7 @@ func TestRestartDoesNotExtend(t *testing.T) {
 		n.restart()
 		await(t, "first tick", time.Second, func() bool { return n.Snapshot() != nil })
 		deadline := n.Store.Durable.Hold.Deadline
-		await(t, "death", 4*time.Second, func() bool { pg, _ := n.pg.state(); return pg.Status == core.StatusCrashed })
+		await(t, "death", 4*time.Second, func() bool { pg, _ := n.pg.state(); return pg.Status == cluster.StatusCrashed })
 		if deadline == 0 || look(&n.pg.mu, &n.pg.killedAt) >= deadline {
 			t.Errorf("killed at %d, deadline %d", n.pg.killedAt, deadline)
 		}
@@ -262,11 +263,11 @@ func TestStopHandsOver(t *testing.T) {
 			t.Errorf("Run returned %v", err)
 		}
 		n.ended <- nil
-		l := record[core.Leader](n.dcs, core.KeyLeader)
+		l := record[cluster.Leader](n.dcs, cluster.KeyLeader)
 		if !l.Released || !l.FinalLSN || l.LSN != 100 {
 			t.Errorf("leader record %+v", l)
 		}
-		if pg, _ := n.pg.state(); pg.Status != core.StatusStopped {
+		if pg, _ := n.pg.state(); pg.Status != cluster.StatusStopped {
 			t.Errorf("PostgreSQL is %s", pg.Status)
 		}
 		if n.dog.held() != 0 {
@@ -311,12 +312,12 @@ func TestStopRefused(t *testing.T) {
 func TestDuplicateRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, "a", newRegister())
-		other := core.Member{Name: "a", Instance: "another", Token: "another", API: "b:8008"}
-		n.dcs.put(core.KeyMember("a"), other)
+		other := cluster.Member{Name: "a", Instance: "another", Token: "another", API: "b:8008"}
+		n.dcs.put(cluster.KeyMember("a"), other)
 		n.start()
 		pass(time.Second)
 		other.Beat++
-		n.dcs.put(core.KeyMember("a"), other)
+		n.dcs.put(cluster.KeyMember("a"), other)
 		err := <-n.ended
 		if n.ended <- err; !errors.Is(err, ErrRefused) {
 			t.Errorf("Run returned %v", err)
@@ -361,7 +362,7 @@ func TestRoutersLearnBeforeStop(t *testing.T) {
 			n := newNode(t, "a", newRegister())
 			n.start()
 			n.primary()
-			if r := n.router.told(); r.OwnRole != core.RolePrimary || r.Primary == nil {
+			if r := n.router.told(); r.OwnRole != cluster.RolePrimary || r.Primary == nil {
 				t.Fatalf("the primary's routes are %+v", r)
 			}
 			n.router.hangs(hang)
@@ -377,7 +378,7 @@ func TestRoutersLearnBeforeStop(t *testing.T) {
 			n.Stop()
 			err := <-n.ended
 			n.ended <- err
-			if told.OwnRole != core.RoleUnknown || told.Primary != nil {
+			if told.OwnRole != cluster.RoleUnknown || told.Primary != nil {
 				t.Errorf("told before the stop: %+v", told)
 			}
 			if took := time.Since(asked); took > 2*time.Second {

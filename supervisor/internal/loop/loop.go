@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -26,17 +27,17 @@ type DCS interface {
 	// not name may be missing.
 	Read(ctx context.Context, prefix string, only ...string) (dcsdata.ReadResult, error)
 	// Commit sends one transaction. It never sends the transaction twice.
-	Commit(ctx context.Context, compares []core.Compare, writes []dcsdata.KeyValue) dcsdata.CommitResult
+	Commit(ctx context.Context, compares []cluster.Compare, writes []dcsdata.KeyValue) dcsdata.CommitResult
 	// Watch calls changed for every change under a prefix, in order and without a gap, beginning
 	// with a revision. It returns when the stream of changes ends.
-	Watch(ctx context.Context, prefix string, from core.Revision, changed func(dcsdata.Change)) error
+	Watch(ctx context.Context, prefix string, from cluster.Revision, changed func(dcsdata.Change)) error
 }
 
 // Postgres controls the local PostgreSQL.
 type Postgres interface {
 	// Observe calls report immediately, after each change, and at least once per interval, until
 	// the stream of reports ends.
-	Observe(ctx context.Context, interval core.Span, report func(core.Postgres)) error
+	Observe(ctx context.Context, interval cluster.Span, report func(core.Postgres)) error
 	// Do performs one of core.PostgresActions. The field At of the result is when the work ended,
 	// or 0 if that is not known.
 	Do(ctx context.Context, a core.Action, progress func(core.Job)) core.Finished
@@ -54,14 +55,14 @@ type Router interface {
 	IsPooler() bool
 	// Pause holds the transactions of clients back. It returns when no transaction is running any
 	// more, or returns an error after wait. The pause ends by itself after hold.
-	Pause(ctx context.Context, epoch core.Epoch, wait, hold core.Span) error
+	Pause(ctx context.Context, epoch cluster.Epoch, wait, hold cluster.Span) error
 	// Resume ends a pause.
-	Resume(ctx context.Context, epoch core.Epoch) error
+	Resume(ctx context.Context, epoch cluster.Epoch) error
 }
 
 // Fencer ends PostgreSQL without the help of any plugin.
 type Fencer interface {
-	Arm(ctx context.Context, until core.Instant) error
+	Arm(ctx context.Context, until cluster.Instant) error
 	Disarm(ctx context.Context) error
 	// Status returns the state of the launcher. An error means that no launcher answers.
 	Status(ctx context.Context) (core.Deadman, error)
@@ -77,7 +78,7 @@ type Watchdog interface {
 	Pending() bool
 	// SetDeadline is called at every tick with the result of core.WatchdogUntil. The device is kept
 	// armed until this deadline.
-	SetDeadline(until core.Instant)
+	SetDeadline(until cluster.Instant)
 	// Changed receives a value when Ready, Pending or Status may have changed.
 	Changed() <-chan struct{}
 	Status() status.Watchdog
@@ -98,14 +99,14 @@ type Peers interface {
 
 	// SetMembers sets the members of the cluster; this one may be among them. It is called at every
 	// tick.
-	SetMembers(members []core.Versioned[core.Member])
+	SetMembers(members []cluster.Versioned[cluster.Member])
 	// SetHeartbeat sets the heartbeat that is sent to the others repeatedly; nil sends none. It is
 	// called at every tick. If the loop stops calling, the heartbeats stop, too.
 	SetHeartbeat(beat *core.Heartbeat)
 	// WatchForSilence makes Changed receive a value once, when a member has been silent for the
 	// given span. With the name of this member, it does so when nobody has answered this member for
 	// that long. An empty name watches nobody.
-	WatchForSilence(name string, after core.Span)
+	WatchForSilence(name string, after cluster.Span)
 	// SetProbeTarget repeatedly asks the PostgreSQL and the supervisor of a member for a sign of
 	// life, until the next call; nil asks nobody.
 	SetProbeTarget(peer *core.Peer)
@@ -114,7 +115,7 @@ type Peers interface {
 }
 
 // Clock is CLOCK_BOOTTIME.
-type Clock func() core.Instant
+type Clock func() cluster.Instant
 
 // Config is what the loop is made of. All fields are required except Routers, Warnings, Notified,
 // Settings, EventsChanged, PatroniRuns, SelfTest and FencingProof.
@@ -139,10 +140,10 @@ type Config struct {
 	// must not block.
 	Warnings func() []string
 	// Notified returns what the member's record says about notifications. It must not block.
-	Notified func() []core.Notified
+	Notified func() []cluster.Notified
 	// Settings returns what the member's record says about the settings for the whole cluster. It
 	// must not block.
-	Settings func() core.MemberSettings
+	Settings func() cluster.MemberSettings
 	// EventsChanged is called when a member may have published its events. It must not block.
 	EventsChanged func()
 	// PatroniRuns reports whether a Patroni on this host answers at the address of its REST
@@ -193,7 +194,7 @@ type Loop struct {
 	heartbeat *core.Heartbeat
 	// nextReportAt is when the next report about PostgreSQL is requested while another member's
 	// PostgreSQL is asked for a sign of life.
-	nextReportAt core.Instant
+	nextReportAt cluster.Instant
 	// selfTestAwaited receives a value when the next self-test must not wait for its time.
 	selfTestAwaited chan struct{}
 	// routerErrors contains the last error of each router, by name.
@@ -303,7 +304,7 @@ func (l *Loop) observeFencingProof(o *core.Observation) {
 
 // runTick is one tick: observe, decide, store, act, publish. It returns the latest time for the
 // next tick.
-func (l *Loop) runTick(ctx context.Context) core.Instant {
+func (l *Loop) runTick(ctx context.Context) cluster.Instant {
 	o := l.inbox.takeObservation(l.Clock(), l.Watchdog, l.Peers)
 	if l.inbox.takeReapply() {
 		l.state.Applied = ""

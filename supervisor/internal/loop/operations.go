@@ -8,29 +8,30 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // Submit implements status.Operator.
-func (l *Loop) Submit(ctx context.Context, r status.Request) (core.Operation, error) {
+func (l *Loop) Submit(ctx context.Context, r status.Request) (cluster.Operation, error) {
 	snap := l.Snapshot()
 	if snap == nil || snap.View == nil {
-		return core.Operation{}, errors.New("the DCS has not been read yet")
+		return cluster.Operation{}, errors.New("the DCS has not been read yet")
 	}
 	if !r.ScheduledAt.IsZero() {
 		return l.scheduleOperation(ctx, snap.View, r)
 	}
 	switch r.Kind {
 	case status.Pause, status.Resume:
-		return core.Operation{}, l.setPaused(ctx, snap.View, r.Kind == status.Pause)
+		return cluster.Operation{}, l.setPaused(ctx, snap.View, r.Kind == status.Pause)
 	case status.Cancel:
 		return l.cancelOperation(ctx, snap.View, r)
 	case status.Forget:
-		return core.Operation{Kind: status.Forget, To: r.To, State: core.Done}, l.forgetMember(ctx, r)
+		return cluster.Operation{Kind: status.Forget, To: r.To, State: cluster.Done}, l.forgetMember(ctx, r)
 	case status.Dismantle:
-		return core.Operation{Kind: status.Dismantle, State: core.Pending}, l.beginDismantling(ctx, snap.View, r)
-	case string(core.Restart):
+		return cluster.Operation{Kind: status.Dismantle, State: cluster.Pending}, l.beginDismantling(ctx, snap.View, r)
+	case string(cluster.Restart):
 		return l.requestRestart(ctx, snap.View, r)
 	}
 	op := newOperation(r)
@@ -42,7 +43,7 @@ func (l *Loop) Submit(ctx context.Context, r status.Request) (core.Operation, er
 }
 
 // cancelOperation cancels a pending operation and returns it in its new state.
-func (l *Loop) cancelOperation(ctx context.Context, v *core.View, r status.Request) (core.Operation, error) {
+func (l *Loop) cancelOperation(ctx context.Context, v *cluster.View, r status.Request) (cluster.Operation, error) {
 	op, refusal := core.CancelOperation(v, r.To, r.By)
 	if refusal != nil {
 		return op, refusal
@@ -50,28 +51,28 @@ func (l *Loop) cancelOperation(ctx context.Context, v *core.View, r status.Reque
 	return op, l.writeOperation(ctx, v, op)
 }
 
-func (l *Loop) writeOperation(ctx context.Context, v *core.View, op core.Operation) error {
+func (l *Loop) writeOperation(ctx context.Context, v *cluster.View, op cluster.Operation) error {
 	compares, writes := core.OperationChange(v, op)
 	return l.sendRequest(ctx, compares, writes, writes[0].Key)
 }
 
 // requestRestart writes the restart that an operator asks for.
-func (l *Loop) requestRestart(ctx context.Context, v *core.View, r status.Request) (core.Operation, error) {
+func (l *Loop) requestRestart(ctx context.Context, v *cluster.View, r status.Request) (cluster.Operation, error) {
 	restart, err := l.PreviewRestart(r)
 	if err != nil {
 		return restart.Operation, err
 	}
 	compares, writes := core.RestartChange(v, restart)
-	return restart.Operation, l.sendRequest(ctx, compares, writes, core.KeyRestart)
+	return restart.Operation, l.sendRequest(ctx, compares, writes, cluster.KeyRestart)
 }
 
 // scheduleOperation writes an operation that is to begin later.
-func (l *Loop) scheduleOperation(ctx context.Context, v *core.View, r status.Request) (core.Operation, error) {
-	x := core.ScheduledOperation{
+func (l *Loop) scheduleOperation(ctx context.Context, v *cluster.View, r status.Request) (cluster.Operation, error) {
+	x := cluster.ScheduledOperation{
 		Operation: newOperation(r), Restart: r.Restart,
 		Due: r.ScheduledAt.UnixNano(), Until: r.ScheduledAt.Add(r.Window).UnixNano(),
 	}
-	x.State = core.Scheduled
+	x.State = cluster.Scheduled
 	s, o, p := l.lastDecisionInput()
 	o.Wall = time.Now().UnixNano()
 	schedule, refusal := core.AddToSchedule(s, o, p, x)
@@ -83,7 +84,7 @@ func (l *Loop) scheduleOperation(ctx context.Context, v *core.View, r status.Req
 }
 
 // PreviewRestart implements status.Operator.
-func (l *Loop) PreviewRestart(r status.Request) (core.RollingRestart, error) {
+func (l *Loop) PreviewRestart(r status.Request) (cluster.RollingRestart, error) {
 	s, o, p := l.lastDecisionInput()
 	restart, refusal := core.PlanRestart(s, o, p, newOperation(r), r.Restart)
 	if refusal != nil {
@@ -106,10 +107,10 @@ func (l *Loop) forgetMember(ctx context.Context, r status.Request) error {
 	return l.sendRequest(ctx, c.Compares, c.Writes, "the records of "+r.To)
 }
 
-func newOperation(r status.Request) core.Operation {
-	return core.Operation{
-		ID: randomName(), Kind: core.OperationKind(r.Kind), From: r.From, To: r.To, By: r.By, Force: r.Force,
-		At: time.Now().UnixNano(), State: core.Pending,
+func newOperation(r status.Request) cluster.Operation {
+	return cluster.Operation{
+		ID: randomName(), Kind: cluster.OperationKind(r.Kind), From: r.From, To: r.To, By: r.By, Force: r.Force,
+		At: time.Now().UnixNano(), State: cluster.Pending,
 	}
 }
 
@@ -153,7 +154,7 @@ func (l *Loop) askHindrances(successors []core.Peer) []core.Hindrance {
 // hindranceTimeout is how long PostgreSQL may take to report the reasons against a switchover.
 const hindranceTimeout = 3 * time.Second
 
-func (l *Loop) validateOperation(op core.Operation) *core.Refusal {
+func (l *Loop) validateOperation(op cluster.Operation) *cluster.Refusal {
 	s, o, p := l.lastDecisionInput()
 	return core.ValidateOperation(s, o, p, op)
 }
@@ -168,12 +169,12 @@ func (l *Loop) lastDecisionInput() (core.State, core.Observation, core.Policy) {
 	return l.lastInput.s, o, l.lastInput.p
 }
 
-func (l *Loop) setPaused(ctx context.Context, v *core.View, paused bool) error {
+func (l *Loop) setPaused(ctx context.Context, v *cluster.View, paused bool) error {
 	if v.Config.Exists() && v.Config.Value.Paused == paused {
 		return nil // if the DCS has lost this record, the members follow what they remember until it is written again
 	}
 	c := v.Config.Value
 	c.Paused, c.Dismantling = paused, c.Dismantling && paused
-	compares := []core.Compare{{Key: core.KeyConfig, Rev: v.Config.Rev}}
-	return l.sendRequest(ctx, compares, []core.Write{{Key: core.KeyConfig, Record: c}}, core.KeyConfig)
+	compares := []cluster.Compare{{Key: cluster.KeyConfig, Rev: v.Config.Rev}}
+	return l.sendRequest(ctx, compares, []cluster.Write{{Key: cluster.KeyConfig, Record: c}}, cluster.KeyConfig)
 }

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -18,8 +18,8 @@ func led(t *testing.T) *node {
 	n := newNode(t, "a", newRegister())
 	n.start()
 	n.primary()
-	b := core.Member{Instance: "b", Token: "b", Status: core.StatusRunning, Role: core.RoleStandby, SystemID: 7001}
-	n.dcs.put(core.KeyMember("b"), b)
+	b := cluster.Member{Instance: "b", Token: "b", Status: cluster.StatusRunning, Role: cluster.RoleStandby, SystemID: 7001}
+	n.dcs.put(cluster.KeyMember("b"), b)
 	await(t, "b", time.Second, func() bool { return n.Snapshot().View.Member("b").Exists() })
 	return n
 }
@@ -32,9 +32,9 @@ func TestSubmitOperation(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := record[core.Reinits](n.dcs, core.KeyReinits).Of("b")
-		if got != op || got.ID == "" || got.Kind != core.Reinit || got.To != "b" || got.By != "somebody" ||
-			got.State != core.Pending ||
+		got := record[cluster.Reinits](n.dcs, cluster.KeyReinits).Of("b")
+		if got != op || got.ID == "" || got.Kind != cluster.Reinit || got.To != "b" || got.By != "somebody" ||
+			got.State != cluster.Pending ||
 			got.At != time.Now().Add(-latency).UnixNano() {
 			t.Errorf("operation %+v, answered %+v", got, op)
 		}
@@ -46,7 +46,7 @@ func TestSubmitOperation(t *testing.T) {
 // refused checks that an error is a refusal by the core and not a failure.
 func refused(t *testing.T, err error) {
 	t.Helper()
-	if r := (*core.Refusal)(nil); !errors.As(err, &r) {
+	if r := (*cluster.Refusal)(nil); !errors.As(err, &r) {
 		t.Errorf("error %v, want a refusal", err)
 	}
 }
@@ -66,7 +66,7 @@ func TestSubmitRefused(t *testing.T) {
 				n := led(t)
 				_, err := n.Submit(t.Context(), r)
 				refused(t, err)
-				if len(n.dcs.sentTo(core.KeyOperation))+len(n.dcs.sentTo(core.KeyReinits)) != 0 {
+				if len(n.dcs.sentTo(cluster.KeyOperation))+len(n.dcs.sentTo(cluster.KeyReinits)) != 0 {
 					t.Error("it was sent all the same")
 				}
 			})
@@ -84,7 +84,7 @@ func TestSubmitFails(t *testing.T) {
 	}{
 		"conflict": {func(n *node) {
 			n.dcs.set(func(r *register) { r.stalled = true })
-			n.dcs.put(core.KeyConfig, core.Config{})
+			n.dcs.put(cluster.KeyConfig, cluster.Config{})
 		}, true, "somebody else changed config at the same time; check the cluster and try again"},
 		"not sent": {func(n *node) { n.dcs.set(func(r *register) { r.fault = down }) }, false,
 			"the DCS refused the request: plugin is down"},
@@ -99,7 +99,7 @@ func TestSubmitFails(t *testing.T) {
 				if err == nil || err.Error() != c.want {
 					t.Errorf("error %v, want %q", err, c.want)
 				}
-				if r := (*core.Refusal)(nil); errors.As(err, &r) != c.refusal {
+				if r := (*cluster.Refusal)(nil); errors.As(err, &r) != c.refusal {
 					t.Errorf("error %T", err)
 				}
 			})
@@ -152,7 +152,7 @@ func TestPausedPrimaryWithoutDCS(t *testing.T) {
 			func() bool { s := n.Snapshot(); return s.Hold.Indefinite && s.Deadman.ArmedUntil == 0 },
 		)
 		submit(t, n, status.Pause) // a second pause changes nothing
-		if got := len(n.dcs.sentTo(core.KeyConfig)); got != 1 {
+		if got := len(n.dcs.sentTo(cluster.KeyConfig)); got != 1 {
 			t.Errorf("%d writes of the configuration", got)
 		}
 		n.dcs.set(func(r *register) { r.fault = hangs })
@@ -161,7 +161,7 @@ func TestPausedPrimaryWithoutDCS(t *testing.T) {
 			t.Errorf("killed %d times, watchdog held until %d", n.pg.killedIn, n.dog.held())
 		}
 		n.dcs.set(func(r *register) { r.fault = works })
-		await(t, "DCS", 5*time.Second, func() bool { return n.clock().Sub(n.Snapshot().DCSSeen) < core.Second })
+		await(t, "DCS", 5*time.Second, func() bool { return n.clock().Sub(n.Snapshot().DCSSeen) < cluster.Second })
 		submit(t, n, status.Resume)
 		await(t, "end of the pause", 5*time.Second, func() bool {
 			s := n.Snapshot()
@@ -187,8 +187,8 @@ func TestReplaceAndCancel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := led(t)
 		put := func(id string) {
-			op := core.Operation{ID: id, Kind: core.Switchover, To: "b", State: core.Pending}
-			n.dcs.put(core.KeyOperation, op)
+			op := cluster.Operation{ID: id, Kind: cluster.Switchover, To: "b", State: cluster.Pending}
+			n.dcs.put(cluster.KeyOperation, op)
 			await(t, "operation", time.Second, func() bool { return n.Snapshot().View.Operation.Value == op })
 		}
 		put("x")
@@ -199,8 +199,8 @@ func TestReplaceAndCancel(t *testing.T) {
 		}
 		put("y")
 		op, err := n.Submit(t.Context(), status.Request{Kind: status.Cancel, By: "somebody"})
-		if got := record[core.Operation](n.dcs, core.KeyOperation); err != nil || got != op || op.ID != "y" ||
-			op.State != core.Failed ||
+		if got := record[cluster.Operation](n.dcs, cluster.KeyOperation); err != nil || got != op || op.ID != "y" ||
+			op.State != cluster.Failed ||
 			op.Result != "cancelled by somebody" {
 			t.Errorf("%v: %+v in the DCS, %+v answered", err, got, op)
 		}

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -66,13 +66,13 @@ type patroniLock struct {
 }
 
 // state returns what the core needs to know about Patroni.
-func (p *patroniLock) state() core.Patroni {
+func (p *patroniLock) state() cluster.Patroni {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.exists || string(p.key.Value) == PatroniLockHolder {
-		return core.Patroni{RunsHere: p.runsHere}
+		return cluster.Patroni{RunsHere: p.runsHere}
 	}
-	return core.Patroni{Key: p.prefix + PatroniLeader, Leader: p.leader, RunsHere: p.runsHere}
+	return cluster.Patroni{Key: p.prefix + PatroniLeader, Leader: p.leader, RunsHere: p.runsHere}
 }
 
 // ensureKnown reads Patroni's keys if they were not read yet. Without them, the supervisor must not
@@ -89,7 +89,7 @@ func (p *patroniLock) ensureKnown(ctx context.Context) error {
 }
 
 // read reads Patroni's keys, and returns the revision of the DCS.
-func (p *patroniLock) read(ctx context.Context) (core.Revision, error) {
+func (p *patroniLock) read(ctx context.Context) (cluster.Revision, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.dcsTimeout())
 	defer cancel()
 	found, err := p.DCS.Read(ctx, p.prefix, PatroniLeader, patroniConfig, patroniInitialize, PatroniMembers)
@@ -201,7 +201,7 @@ func (p *patroniLock) follow(ctx context.Context) {
 
 // waitForChange waits until the leader key changes. While Patroni decides about PostgreSQL, it
 // returns earlier, because the end of a Patroni changes no key.
-func (p *patroniLock) waitForChange(ctx context.Context, from core.Revision) {
+func (p *patroniLock) waitForChange(ctx context.Context, from cluster.Revision) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if now := p.state(); now.Leader != "" || now.RunsHere {
@@ -234,7 +234,7 @@ func (p *patroniLock) guard(t *transaction) {
 		return
 	}
 	key := p.prefix + PatroniLeader
-	t.compares = append(t.compares, core.Compare{Key: key, Rev: p.key.Rev})
+	t.compares = append(t.compares, cluster.Compare{Key: key, Rev: p.key.Rev})
 	if string(p.key.Value) != PatroniLockHolder {
 		t.writes = append(t.writes, dcsdata.KeyValue{Key: key, Value: []byte(PatroniLockHolder)})
 	}
@@ -243,6 +243,6 @@ func (p *patroniLock) guard(t *transaction) {
 }
 
 // takesOver reports whether a transaction begins a new leadership.
-func takesOver(writes []core.Write) bool {
-	return slices.ContainsFunc(writes, func(w core.Write) bool { return w.Key == core.KeyEpoch })
+func takesOver(writes []cluster.Write) bool {
+	return slices.ContainsFunc(writes, func(w cluster.Write) bool { return w.Key == cluster.KeyEpoch })
 }

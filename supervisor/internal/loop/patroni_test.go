@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
@@ -46,7 +47,7 @@ func besidePatroni(t *testing.T, dcs *register, runs *atomic.Bool) *node {
 	n.PatroniRuns = func(address string) bool { return address != "a:8008" || runs.Load() }
 	n.pg.change(func(s *server) {
 		s.pg = core.Postgres{
-			Status: core.StatusRunning, Role: core.RolePrimary, SystemID: 7001, Timeline: 3, LSN: 100, PostmasterPID: 50,
+			Status: cluster.StatusRunning, Role: cluster.RolePrimary, SystemID: 7001, Timeline: 3, LSN: 100, PostmasterPID: 50,
 		}
 	})
 	return n
@@ -60,8 +61,8 @@ func TestPatroniEndsFirst(t *testing.T) {
 		n := besidePatroni(t, dcs, runs)
 		n.start()
 		pass(10 * time.Second)
-		if n.rule() != "T-030" || dcs.value(core.KeyEpoch) != nil {
-			t.Fatalf("%s, epoch %s", n.rule(), dcs.value(core.KeyEpoch))
+		if n.rule() != "T-030" || dcs.value(cluster.KeyEpoch) != nil {
+			t.Fatalf("%s, epoch %s", n.rule(), dcs.value(cluster.KeyEpoch))
 		}
 		runs.Store(false)
 		await(t, "takeover", time.Second, func() bool { return n.rule() == "P-100" })
@@ -86,8 +87,8 @@ func TestPatroniElsewhere(t *testing.T) {
 		pass(5 * time.Second)
 		dcs.patroniSays("leader", "")
 		pass(5 * time.Second)
-		if n.rule() != "T-030" || dcs.value(core.KeyEpoch) != nil {
-			t.Fatalf("%s, epoch %s", n.rule(), dcs.value(core.KeyEpoch))
+		if n.rule() != "T-030" || dcs.value(cluster.KeyEpoch) != nil {
+			t.Fatalf("%s, epoch %s", n.rule(), dcs.value(cluster.KeyEpoch))
 		}
 		dcs.patroniSays("members/Node1", "")
 		await(t, "takeover", 5*time.Second, func() bool { return n.rule() == "P-100" })
@@ -103,8 +104,8 @@ func TestPatroniStillHere(t *testing.T) {
 		dcs.patroniSays("leader", PatroniLockHolder)
 		n.start()
 		pass(10 * time.Second)
-		if n.rule() != "T-030" || dcs.value(core.KeyEpoch) != nil {
-			t.Fatalf("%s, epoch %s", n.rule(), dcs.value(core.KeyEpoch))
+		if n.rule() != "T-030" || dcs.value(cluster.KeyEpoch) != nil {
+			t.Fatalf("%s, epoch %s", n.rule(), dcs.value(cluster.KeyEpoch))
 		}
 		runs.Store(false)
 		await(t, "takeover", time.Second, func() bool { return n.rule() == "P-100" })
@@ -121,8 +122,8 @@ func TestPatroniWinsTheRace(t *testing.T) {
 			t.Fatal(err)
 		}
 		dcs.patroniSays("leader", "Node2")
-		a := n.sendTransaction(t.Context(), nil, []core.Write{{Key: core.KeyEpoch, Record: core.EpochRecord{Epoch: 1}}})
-		if !a.Conflict || dcs.value(core.KeyEpoch) != nil || dcs.patroniKey("leader") != "Node2" {
+		a := n.sendTransaction(t.Context(), nil, []cluster.Write{{Key: cluster.KeyEpoch, Record: cluster.EpochRecord{Epoch: 1}}})
+		if !a.Conflict || dcs.value(cluster.KeyEpoch) != nil || dcs.patroniKey("leader") != "Node2" {
 			t.Errorf("%+v, Patroni's leader is %q", a, dcs.patroniKey("leader"))
 		}
 	})
@@ -136,8 +137,8 @@ func TestGivenBackToPatroni(t *testing.T) {
 		runs.Store(false)
 		n.start()
 		n.primary()
-		dcs.put(core.KeyConfig, core.Config{Paused: true})
-		await(t, "pause", time.Second, func() bool { return record[core.Leader](dcs, core.KeyLeader).Paused })
+		dcs.put(cluster.KeyConfig, cluster.Config{Paused: true})
+		await(t, "pause", time.Second, func() bool { return record[cluster.Leader](dcs, cluster.KeyLeader).Paused })
 		dcs.patroniSays("leader", "Node1", "members/Node1", "")
 		await(t, "given back", time.Second, func() bool { return n.rule() == "T-030" })
 		n.Stop()
@@ -145,7 +146,7 @@ func TestGivenBackToPatroni(t *testing.T) {
 			t.Error(err)
 		}
 		n.ended <- nil
-		if pg, _ := n.pg.state(); pg.Status != core.StatusRunning || n.pg.armed != 0 {
+		if pg, _ := n.pg.state(); pg.Status != cluster.StatusRunning || n.pg.armed != 0 {
 			t.Errorf("PostgreSQL is %s, the deadman is armed until %d", pg.Status, n.pg.armed)
 		}
 	})
@@ -161,7 +162,7 @@ func TestPatroniFindsThePrimary(t *testing.T) {
 		if _, err := n.reader.patroni.read(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		a := n.sendTransaction(t.Context(), nil, []core.Write{{Key: core.KeyEpoch, Record: core.EpochRecord{Epoch: 2}}})
+		a := n.sendTransaction(t.Context(), nil, []cluster.Write{{Key: cluster.KeyEpoch, Record: cluster.EpochRecord{Epoch: 2}}})
 		if member := dcs.patroniKey("members/" + PatroniLockHolder); a.Outcome != core.OutcomeDone || !strings.Contains(member, "//a:5432/") {
 			t.Errorf("%+v, Patroni finds %s", a, member)
 		}

@@ -2,16 +2,19 @@
 
 package loop
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+)
 
 // frequentReportInterval is the interval of reports about PostgreSQL while
 // core.WantsFrequentReports asks for them. The decision then depends on the state of the WAL
 // stream, and ordinary reports come too seldom.
-const frequentReportInterval = 200 * core.Millisecond
+const frequentReportInterval = 200 * cluster.Millisecond
 
 // updatePeers gives Peers the members, the heartbeat and the member to probe of this tick. It
 // returns the latest time for the next tick.
-func (l *Loop) updatePeers(o core.Observation, next core.Instant) core.Instant {
+func (l *Loop) updatePeers(o core.Observation, next cluster.Instant) cluster.Instant {
 	if o.View != nil {
 		l.Peers.SetMembers(o.View.Members)
 		l.Peers.WatchForSilence(leaderToWatch(o.View, l.policy))
@@ -35,7 +38,7 @@ func (l *Loop) updatePeers(o core.Observation, next core.Instant) core.Instant {
 // leaderToWatch returns the leader whose silence must wake the loop, and how long the leader may be
 // silent. The name is empty when no silence matters. If this member is the leader, it watches
 // whether the others answer its heartbeats.
-func leaderToWatch(v *core.View, p core.Policy) (string, core.Span) {
+func leaderToWatch(v *cluster.View, p core.Policy) (string, cluster.Span) {
 	leader := v.Leader.Value
 	switch {
 	case len(v.Cohort.Value.Members) == 0 || leader.Released:

@@ -11,12 +11,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // quorum gives the cluster of a node quorum durability.
 func (n *node) quorum() {
-	n.Policy.Quorum, n.Policy.SyncStandbys, n.Policy.SuspectAfter = true, 1, 800*core.Millisecond
+	n.Policy.Quorum, n.Policy.SyncStandbys, n.Policy.SuspectAfter = true, 1, 800*cluster.Millisecond
 	n.policy = n.Policy
 }
 
@@ -62,7 +63,7 @@ func TestSetPolicy(t *testing.T) {
 		n := newNode(t, "a", newRegister())
 		n.start()
 		n.primary()
-		if c := record[core.Cohort](n.dcs, core.KeyCohort); len(c.Members) != 0 {
+		if c := record[cluster.Cohort](n.dcs, cluster.KeyCohort); len(c.Members) != 0 {
 			t.Fatalf("cohort %+v", c)
 		}
 		p := n.Policy
@@ -72,9 +73,9 @@ func TestSetPolicy(t *testing.T) {
 			t,
 			"cohort",
 			5*time.Second,
-			func() bool { return len(record[core.Cohort](n.dcs, core.KeyCohort).Members) == 1 },
+			func() bool { return len(record[cluster.Cohort](n.dcs, cluster.KeyCohort).Members) == 1 },
 		)
-		await(t, "ttl", 5*time.Second, func() bool { return record[core.Leader](n.dcs, core.KeyLeader).TTL == p.TTL })
+		await(t, "ttl", 5*time.Second, func() bool { return record[cluster.Leader](n.dcs, cluster.KeyLeader).TTL == p.TTL })
 		if p := look(&n.lastInput.Mutex, &n.lastInput.p); p.Self.Name != "a" || n.Snapshot().TTL != p.TTL {
 			t.Errorf("policy %+v, shown a TTL of %s", p, n.Snapshot().TTL)
 		}
@@ -83,7 +84,7 @@ func TestSetPolicy(t *testing.T) {
 
 // reports returns the number of reports about PostgreSQL within two seconds.
 func (n *node) reports() int {
-	at := map[core.Instant]bool{}
+	at := map[cluster.Instant]bool{}
 	for end := time.Now().Add(2 * time.Second); time.Now().Before(end); pass(10 * time.Millisecond) {
 		at[n.observation().Postgres.At] = true
 	}
@@ -98,28 +99,28 @@ func TestFreshReportsWhileProbing(t *testing.T) {
 		n := newNode(t, "a", dcs)
 		n.quorum()
 		n.pg.pg = core.Postgres{
-			Status: core.StatusRunning, Role: core.RoleStandby, SystemID: 7001, Timeline: 2,
+			Status: cluster.StatusRunning, Role: cluster.RoleStandby, SystemID: 7001, Timeline: 2,
 			LSN: 100, Launched: true, PostmasterPID: 100,
 			Upstream: "b", Receiver: &core.Receiver{Status: "streaming"},
 		}
-		dcs.put(core.KeyIdentity, core.Identity{SystemID: 7001})
-		dcs.put(core.KeyEpoch, core.EpochRecord{Epoch: 1, Timeline: 2})
-		dcs.put(core.KeyCohort, core.Cohort{Epoch: 1, Members: []string{"a", "b"}, K: 1})
+		dcs.put(cluster.KeyIdentity, cluster.Identity{SystemID: 7001})
+		dcs.put(cluster.KeyEpoch, cluster.EpochRecord{Epoch: 1, Timeline: 2})
+		dcs.put(cluster.KeyCohort, cluster.Cohort{Epoch: 1, Members: []string{"a", "b"}, K: 1})
 		dcs.put(
-			core.KeyMember("b"),
-			core.Member{
+			cluster.KeyMember("b"),
+			cluster.Member{
 				Name:   "b",
 				API:    "b:8008",
 				Host:   "b",
 				Port:   5432,
-				Status: core.StatusRunning,
-				Role:   core.RolePrimary,
+				Status: cluster.StatusRunning,
+				Role:   cluster.RolePrimary,
 			},
 		)
 		leads := func() {
 			dcs.put(
-				core.KeyLeader,
-				core.Leader{Holder: "b", Token: "x", Epoch: 1, TTL: 3 * core.Second, Timeline: 2, LSN: 100},
+				cluster.KeyLeader,
+				cluster.Leader{Holder: "b", Token: "x", Epoch: 1, TTL: 3 * cluster.Second, Timeline: 2, LSN: 100},
 			)
 			n.peers.change(func(p *peers) {
 				p.heard = []core.Heard{
@@ -163,19 +164,19 @@ func TestFreshReportsWhileProbing(t *testing.T) {
 // nobody.
 func TestWatchedLeader(t *testing.T) {
 	for _, c := range []struct {
-		leader core.Leader
+		leader cluster.Leader
 		cohort []string
 		want   string
 	}{
-		{core.Leader{Holder: "b"}, []string{"a", "b"}, "b"},
-		{core.Leader{Holder: "b"}, nil, ""},
-		{core.Leader{Holder: "a"}, []string{"a", "b"}, "a"},
-		{core.Leader{Holder: "b", Released: true}, []string{"a", "b"}, ""},
-		{core.Leader{}, []string{"a", "b"}, ""},
+		{cluster.Leader{Holder: "b"}, []string{"a", "b"}, "b"},
+		{cluster.Leader{Holder: "b"}, nil, ""},
+		{cluster.Leader{Holder: "a"}, []string{"a", "b"}, "a"},
+		{cluster.Leader{Holder: "b", Released: true}, []string{"a", "b"}, ""},
+		{cluster.Leader{}, []string{"a", "b"}, ""},
 	} {
-		v := &core.View{
-			Leader: core.Versioned[core.Leader]{Value: c.leader},
-			Cohort: core.Versioned[core.Cohort]{Value: core.Cohort{Members: c.cohort}},
+		v := &cluster.View{
+			Leader: cluster.Versioned[cluster.Leader]{Value: c.leader},
+			Cohort: cluster.Versioned[cluster.Cohort]{Value: cluster.Cohort{Members: c.cohort}},
 		}
 		if got, _ := leaderToWatch(v, core.Policy{Self: core.Self{Name: "a"}}); got != c.want {
 			t.Errorf("%+v: watched %q", c, got)
@@ -186,7 +187,7 @@ func TestWatchedLeader(t *testing.T) {
 // Ensure a promise is sent once for each decision.
 func TestPromiseExecuted(t *testing.T) {
 	n := newNode(t, "a", newRegister())
-	promise := core.Promise{From: "a", To: "b", Epoch: 3, SentAt: 4, For: core.Second}
+	promise := core.Promise{From: "a", To: "b", Epoch: 3, SentAt: 4, For: cluster.Second}
 	n.startAction(t.Context(), core.Action{Kind: core.ActPromise, Epoch: 3, Promise: &promise})
 	if got := look(&n.peers.mu, &n.peers.promises); cmp.Diff([]core.Promise{promise}, got) != "" {
 		t.Errorf("sent %+v", got)
@@ -197,20 +198,20 @@ func TestPromiseExecuted(t *testing.T) {
 func TestBallotsInView(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dcs := newRegister()
-		dcs.put(core.KeyBallot("b"), core.Ballot{Name: "other", Epoch: 3, LSN: 10})
+		dcs.put(cluster.KeyBallot("b"), cluster.Ballot{Name: "other", Epoch: 3, LSN: 10})
 		n := newNode(t, "a", dcs)
 		n.start()
-		ballots := func() []core.Versioned[core.Ballot] { return n.Snapshot().View.Ballots }
+		ballots := func() []cluster.Versioned[cluster.Ballot] { return n.Snapshot().View.Ballots }
 		await(t, "ballot read", 5*time.Second, func() bool {
 			s := n.Snapshot()
 			return s != nil && s.View != nil && s.View.Ballot("b").Value.LSN == 10
 		})
-		dcs.put(core.KeyBallot("a"), core.Ballot{Epoch: 3, LSN: 11})
+		dcs.put(cluster.KeyBallot("a"), cluster.Ballot{Epoch: 3, LSN: 11})
 		await(t, "ballot heard of", time.Second, func() bool { return len(ballots()) == 2 })
 		if b := ballots(); b[0].Value.Name != "a" || b[1].Value.Name != "b" {
 			t.Errorf("ballots %+v", b)
 		}
-		dcs.put(core.KeyBallot("a"), nil)
+		dcs.put(cluster.KeyBallot("a"), nil)
 		await(t, "ballot gone", time.Second, func() bool { return len(ballots()) == 1 })
 	})
 }
@@ -219,10 +220,10 @@ func TestBallotsInView(t *testing.T) {
 func TestCohortComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, "a", newRegister())
-		cohort := core.Cohort{Epoch: 2, Members: []string{"a", "b"}, K: 1}
+		cohort := cluster.Cohort{Epoch: 2, Members: []string{"a", "b"}, K: 1}
 		n.startCommit(
 			t.Context(),
-			&core.Commit{Purpose: core.CommitCohort, Writes: []core.Write{{Key: core.KeyCohort, Record: cohort}}},
+			&core.Commit{Purpose: core.CommitCohort, Writes: []cluster.Write{{Key: cluster.KeyCohort, Record: cohort}}},
 		)
 		n.lanes.wait()
 		o := n.inbox.takeObservation(n.clock(), n.dog, n.peers)

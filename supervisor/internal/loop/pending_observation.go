@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -59,7 +60,7 @@ func (in *inbox) viewEra() uint64 {
 	return eraOf(in.o.View)
 }
 
-func eraOf(v *core.View) uint64 {
+func eraOf(v *cluster.View) uint64 {
 	if v == nil {
 		return 0
 	}
@@ -77,7 +78,7 @@ func (in *inbox) addCommitted(era uint64, c core.Committed) {
 
 // receiveView records a view of the DCS and wakes the loop unless the change can wait. The argument
 // self is the name of this member.
-func (in *inbox) receiveView(v *core.View, self string) {
+func (in *inbox) receiveView(v *cluster.View, self string) {
 	in.mu.Lock()
 	quiet := in.calm && core.QuietView(in.o.View, v, self)
 	in.o.View = v
@@ -178,7 +179,7 @@ func (in *inbox) wakeLoop() {
 
 // takeObservation returns the observation of this tick. Events are returned once, states every
 // time.
-func (in *inbox) takeObservation(now core.Instant, w Watchdog, p Peers) core.Observation {
+func (in *inbox) takeObservation(now cluster.Instant, w Watchdog, p Peers) core.Observation {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	o := in.o

@@ -5,6 +5,7 @@ package loop
 import (
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -22,16 +23,16 @@ func (in *inbox) woken() bool {
 // Ensure every other change wakes the loop.
 func TestUnimportantChangeWaits(t *testing.T) {
 	in := inbox{wake: make(chan struct{}, 1), reserved: map[core.CommitPurpose]bool{}}
-	beat := func(n uint64, s core.Status) *core.View {
-		return &core.View{
-			Members: []core.Versioned[core.Member]{{Rev: core.Revision(n), Value: core.Member{Beat: n, Status: s}}},
+	beat := func(n uint64, s cluster.Status) *cluster.View {
+		return &cluster.View{
+			Members: []cluster.Versioned[cluster.Member]{{Rev: cluster.Revision(n), Value: cluster.Member{Beat: n, Status: s}}},
 		}
 	}
-	pg := func(at core.Instant, role core.Role) core.Postgres {
-		return core.Postgres{At: at, Status: core.StatusRunning, Role: role, LSN: core.LSN(at)}
+	pg := func(at cluster.Instant, role cluster.Role) core.Postgres {
+		return core.Postgres{At: at, Status: cluster.StatusRunning, Role: role, LSN: cluster.LSN(at)}
 	}
-	in.receiveView(beat(1, core.StatusRunning), "a")
-	in.receiveReport(pg(1, core.RoleStandby))
+	in.receiveView(beat(1, cluster.StatusRunning), "a")
+	in.receiveReport(pg(1, cluster.RoleStandby))
 	in.woken()
 	for _, step := range []struct {
 		name  string
@@ -39,12 +40,12 @@ func TestUnimportantChangeWaits(t *testing.T) {
 		do    func()
 		wakes bool
 	}{
-		{"beat", false, func() { in.receiveView(beat(2, core.StatusRunning), "a") }, true},
-		{"beat, calm", true, func() { in.receiveView(beat(3, core.StatusRunning), "a") }, false},
-		{"crash, calm", true, func() { in.receiveView(beat(4, core.StatusCrashed), "a") }, true},
-		{"position", false, func() { in.receiveReport(pg(2, core.RoleStandby)) }, true},
-		{"position, calm", true, func() { in.receiveReport(pg(3, core.RoleStandby)) }, false},
-		{"role, calm", true, func() { in.receiveReport(pg(4, core.RolePrimary)) }, true},
+		{"beat", false, func() { in.receiveView(beat(2, cluster.StatusRunning), "a") }, true},
+		{"beat, calm", true, func() { in.receiveView(beat(3, cluster.StatusRunning), "a") }, false},
+		{"crash, calm", true, func() { in.receiveView(beat(4, cluster.StatusCrashed), "a") }, true},
+		{"position", false, func() { in.receiveReport(pg(2, cluster.RoleStandby)) }, true},
+		{"position, calm", true, func() { in.receiveReport(pg(3, cluster.RoleStandby)) }, false},
+		{"role, calm", true, func() { in.receiveReport(pg(4, cluster.RolePrimary)) }, true},
 	} {
 		in.setCalm(step.calm)
 		step.do()
@@ -57,7 +58,7 @@ func TestUnimportantChangeWaits(t *testing.T) {
 	if o.View.Members[0].Value.Beat != 4 || o.Postgres.At != 4 {
 		t.Errorf("the tick sees beat %d and the report of %d", o.View.Members[0].Value.Beat, o.Postgres.At)
 	}
-	if in.receiveView(beat(5, core.StatusCrashed), "a"); !in.woken() {
+	if in.receiveView(beat(5, cluster.StatusCrashed), "a"); !in.woken() {
 		t.Error("a beat during a tick waits for the next but one")
 	}
 }

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // reportInterval returns how often PostgreSQL is reported when nothing but positions changes.
-func (l *Loop) reportInterval() core.Span {
-	return min(max(core.Span(l.ttl.Load()/2), 500*core.Millisecond), 2*core.Second)
+func (l *Loop) reportInterval() cluster.Span {
+	return min(max(cluster.Span(l.ttl.Load()/2), 500*cluster.Millisecond), 2*cluster.Second)
 }
 
 // observePostgres keeps a stream of reports running. Each stream begins with a current report.
@@ -53,7 +54,7 @@ func (l *Loop) askLauncher(ctx context.Context) {
 
 // reportTime returns an instant that a plugin reported. If the plugin reported no instant, or an
 // instant in the future, it returns the current time.
-func (l *Loop) reportTime(at core.Instant) core.Instant {
+func (l *Loop) reportTime(at cluster.Instant) cluster.Instant {
 	now := l.Clock()
 	if at == 0 || at > now {
 		return now

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -86,7 +87,7 @@ func TestEndFromTheFuture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, "a", newRegister())
 		n.pg.script[core.ActClone] = func(context.Context, func(core.Job)) core.Finished {
-			return core.Finished{Outcome: core.OutcomeDone, At: n.clock().Add(1000 * core.Second)}
+			return core.Finished{Outcome: core.OutcomeDone, At: n.clock().Add(1000 * cluster.Second)}
 		}
 		n.startJob(t.Context(), core.Action{Kind: core.ActClone})
 		n.lanes.wait()
@@ -109,7 +110,7 @@ func TestFenceCancelsJob(t *testing.T) {
 		if o.Job != nil || len(o.Finished) != 1 || o.Finished[0].Outcome != core.OutcomeUnknown {
 			t.Errorf("job %+v, finished %+v", o.Job, o.Finished)
 		}
-		if o.Postgres == nil || o.Postgres.Status != core.StatusCrashed {
+		if o.Postgres == nil || o.Postgres.Status != cluster.StatusCrashed {
 			t.Errorf("PostgreSQL %+v", o.Postgres)
 		}
 	})

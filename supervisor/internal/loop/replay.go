@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -28,7 +28,7 @@ var errReplayed = errors.New("an old copy that somebody has written again")
 
 // hasSeen reports whether a key belongs to a record that contains "seen".
 func hasSeen(key string) bool {
-	return isOperationKey(key) || strings.HasPrefix(key, core.KeyBallots)
+	return isOperationKey(key) || strings.HasPrefix(key, cluster.KeyBallots)
 }
 
 const seenBegin = `,"seen":`
@@ -36,13 +36,13 @@ const seenBegin = `,"seen":`
 // isOperationKey reports whether a record contains what operators asked for.
 func isOperationKey(key string) bool {
 	return slices.Contains(
-		[]string{core.KeyOperation, core.KeyReinits, core.KeyRestart, core.KeySchedule, core.KeySettings},
+		[]string{cluster.KeyOperation, cluster.KeyReinits, cluster.KeyRestart, cluster.KeySchedule, cluster.KeySettings},
 		key,
 	)
 }
 
 // addSeen adds the revision that the writer has read. It replaces an earlier one.
-func addSeen(record []byte, revision core.Revision) []byte {
+func addSeen(record []byte, revision cluster.Revision) []byte {
 	open := bytes.TrimSuffix(record, []byte("}"))
 	if at := bytes.LastIndex(open, []byte(seenBegin)); at >= 0 {
 		open = open[:at]
@@ -54,13 +54,13 @@ func addSeen(record []byte, revision core.Revision) []byte {
 // believed remembers the last revision of each record that was believed.
 type believed struct {
 	mu   sync.Mutex
-	revs map[string]core.Revision
+	revs map[string]cluster.Revision
 }
 
 // isReplayed reports whether a sealed record is an old copy of an earlier one.
 func (b *believed) isReplayed(kv dcsdata.KeyValue) bool {
 	var record struct {
-		Seen core.Revision `json:"seen"`
+		Seen cluster.Revision `json:"seen"`
 	}
 	if json.Unmarshal(kv.Value, &record) != nil {
 		return false // the codec reports this mistake
@@ -76,7 +76,7 @@ func (b *believed) remember(kv dcsdata.KeyValue) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.revs == nil {
-		b.revs = map[string]core.Revision{}
+		b.revs = map[string]cluster.Revision{}
 	}
 	b.revs[kv.Key] = max(b.revs[kv.Key], kv.Rev)
 }
@@ -96,7 +96,7 @@ func (r *reader) removeReplayed(life context.Context, p dcsdata.ReadResult) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(life, r.dcsTimeout())
-		a := r.DCS.Commit(ctx, []core.Compare{{Key: kv.Key, Rev: kv.Rev}}, []dcsdata.KeyValue{{Key: kv.Key}})
+		a := r.DCS.Commit(ctx, []cluster.Compare{{Key: kv.Key, Rev: kv.Rev}}, []dcsdata.KeyValue{{Key: kv.Key}})
 		cancel()
 		r.Log.Error("somebody has written an old operation again: the supervisor removes the record",
 			"key", kv.Key, "outcome", a.Outcome, "message", a.Message)

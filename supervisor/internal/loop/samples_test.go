@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/stored/storedtest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -47,7 +47,7 @@ func TestSamplesOfRecords(t *testing.T) {
 		// The members and the next leadership write these records again by themselves.
 		for key := range samples {
 			if n.reader.belongsToOther(key) || strings.HasSuffix(key, "/node1") ||
-				key == core.KeyLeader || key == core.KeyEpoch || key == core.KeyCohort {
+				key == cluster.KeyLeader || key == cluster.KeyEpoch || key == cluster.KeyCohort {
 				dcs.apply(dcsdata.KeyValue{Key: storedtest.Prefix + key})
 				delete(samples, key)
 			}
@@ -61,21 +61,21 @@ func TestSamplesOfRecords(t *testing.T) {
 }
 
 // recordsOf returns the records of a view by their keys.
-func recordsOf(v *core.View) map[string]any {
+func recordsOf(v *cluster.View) map[string]any {
 	all := map[string]any{
-		core.KeyIdentity: v.Identity.Value, core.KeyConfig: v.Config.Value, core.KeyEpoch: v.Epoch.Value,
-		core.KeyLeader: v.Leader.Value, core.KeyCohort: v.Cohort.Value, core.KeyOperation: v.Operation.Value,
-		core.KeyReinits: v.Reinits.Value, core.KeyRestart: v.Restart.Value, core.KeySchedule: v.Schedule.Value,
-		core.KeyPast: v.Past.Value, core.KeySettings: v.Settings.Value,
+		cluster.KeyIdentity: v.Identity.Value, cluster.KeyConfig: v.Config.Value, cluster.KeyEpoch: v.Epoch.Value,
+		cluster.KeyLeader: v.Leader.Value, cluster.KeyCohort: v.Cohort.Value, cluster.KeyOperation: v.Operation.Value,
+		cluster.KeyReinits: v.Reinits.Value, cluster.KeyRestart: v.Restart.Value, cluster.KeySchedule: v.Schedule.Value,
+		cluster.KeyPast: v.Past.Value, cluster.KeySettings: v.Settings.Value,
 	}
 	for _, m := range v.Members {
-		all[core.KeyMember(m.Value.Name)] = m.Value
+		all[cluster.KeyMember(m.Value.Name)] = m.Value
 	}
 	for _, b := range v.Ballots {
-		all[core.KeyBallot(b.Value.Name)] = b.Value
+		all[cluster.KeyBallot(b.Value.Name)] = b.Value
 	}
 	for _, h := range v.History {
-		all[core.KeyOfHistory(h.Value.Epoch)] = h.Value
+		all[cluster.KeyOfHistory(h.Value.Epoch)] = h.Value
 	}
 	return all
 }

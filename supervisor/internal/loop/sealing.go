@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
@@ -66,10 +67,10 @@ func (r *reader) sealAgain(life context.Context, p dcsdata.ReadResult, strict bo
 	for _, kv := range p.Keys {
 		former := r.seals.isFormerSeal(kv.Key, kv.Value)
 		switch key := strings.TrimPrefix(kv.Key, r.prefix); {
-		case key == core.KeyEpoch || key == core.KeyLeader || key == core.KeyCohort:
+		case key == cluster.KeyEpoch || key == cluster.KeyLeader || key == cluster.KeyCohort:
 			leadership, outdated = append(leadership, kv), outdated || former
-		case strings.HasPrefix(key, core.KeyMembers):
-		case former || !strict && r.lacksSeal(kv) && !strings.HasPrefix(key, core.KeyBallots):
+		case strings.HasPrefix(key, cluster.KeyMembers):
+		case former || !strict && r.lacksSeal(kv) && !strings.HasPrefix(key, cluster.KeyBallots):
 			others = append(others, kv)
 		}
 	}
@@ -110,14 +111,14 @@ func (r *reader) lacksSeal(kv dcsdata.KeyValue) bool {
 // writeSealed writes records again with a new seal. It reports whether somebody has changed them in
 // the meantime. Then nothing was written.
 func (r *reader) writeSealed(ctx context.Context, records ...dcsdata.KeyValue) bool {
-	var compares []core.Compare
+	var compares []cluster.Compare
 	var writes []dcsdata.KeyValue
 	for _, kv := range records {
 		value := withoutSeal(kv.Value)
 		if hasSeen(strings.TrimPrefix(kv.Key, r.prefix)) {
 			value = addSeen(value, kv.Rev)
 		}
-		compares = append(compares, core.Compare{Key: kv.Key, Rev: kv.Rev})
+		compares = append(compares, cluster.Compare{Key: kv.Key, Rev: kv.Rev})
 		writes = append(writes, dcsdata.KeyValue{Key: kv.Key, Value: r.seals.addSeal(kv.Key, value)})
 	}
 	a := r.DCS.Commit(ctx, compares, writes)

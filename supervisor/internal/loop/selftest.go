@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -111,7 +112,7 @@ func (l *Loop) hurrySelfTest(o core.Observation) {
 
 // awaitEndOfObjection waits a moment if only self-tests speak against an operation. Their results
 // may be from before a repair.
-func (l *Loop) awaitEndOfObjection(ctx context.Context, op core.Operation) {
+func (l *Loop) awaitEndOfObjection(ctx context.Context, op cluster.Operation) {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(core.ObjectionPatience))
 	defer cancel()
 	for {
@@ -131,7 +132,7 @@ func (l *Loop) logDefect(o core.Observation) {
 	case was == now.Cause:
 	case now.Exists():
 		l.Log.Error("member cannot serve", "cause", now.Cause, "why", now.Detail)
-	case o.Postgres != nil && o.Postgres.Status == core.StatusRunning:
+	case o.Postgres != nil && o.Postgres.Status == cluster.StatusRunning:
 		l.Log.Info("defect not found any more", "cause", was)
 	}
 }

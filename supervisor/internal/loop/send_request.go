@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
@@ -22,7 +23,7 @@ const requestTimeout = 6 * time.Second
 // sendRequest sends the transaction of an operator's request, and reads the DCS again. It repeats
 // the transaction until the DCS answers, or until requestTimeout. The argument what names the
 // record for the error.
-func (l *Loop) sendRequest(ctx context.Context, compares []core.Compare, writes []core.Write, what string) error {
+func (l *Loop) sendRequest(ctx context.Context, compares []cluster.Compare, writes []cluster.Write, what string) error {
 	defer l.reader.requestRead()
 	t, err := l.encodeTransaction(compares, writes)
 	if err != nil {
@@ -39,7 +40,7 @@ func (l *Loop) sendRequest(ctx context.Context, compares []core.Compare, writes 
 		case a.Conflict && unconfirmed && t.isStored(a.Current):
 			return nil
 		case a.Conflict:
-			return &core.Refusal{Reason: "somebody else changed " + what +
+			return &cluster.Refusal{Reason: "somebody else changed " + what +
 				" at the same time; check the cluster and try again"}
 		}
 		unconfirmed = unconfirmed || a.Outcome == core.OutcomeUnknown

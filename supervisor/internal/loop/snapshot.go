@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -33,7 +34,7 @@ func (l *Loop) recordDecision(o core.Observation, plan core.Plan, reason core.Re
 }
 
 // actingEpoch returns the epoch that this member acts under.
-func (l *Loop) actingEpoch(o core.Observation) core.Epoch {
+func (l *Loop) actingEpoch(o core.Observation) cluster.Epoch {
 	switch {
 	case l.state.Hold.Epoch != 0:
 		return l.state.Hold.Epoch

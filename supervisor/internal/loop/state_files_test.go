@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -41,18 +42,18 @@ var durable = core.Durable{
 			LeaderRev: 6,
 			RenewedAt: 7,
 			Deadline:  8,
-			Record:    core.Leader{Holder: "a", Epoch: 4, TTL: core.Second},
+			Record:    cluster.Leader{Holder: "a", Epoch: 4, TTL: cluster.Second},
 		},
 		Promoted: 4, PromotedPID: 41, GivenUp: 3, Awake: 2, Promised: core.Promised{Epoch: 4, Until: 9},
-		Cohort: core.Cohort{
+		Cohort: cluster.Cohort{
 			Epoch:   4,
 			Members: []string{"a"},
-		}, CohortSent: core.Cohort{Epoch: 4, Members: []string{"a", "b"}, K: 1},
+		}, CohortSent: cluster.Cohort{Epoch: 4, Members: []string{"a", "b"}, K: 1},
 		SyncRequested: core.SyncSet{Names: []string{"b"}, K: 1}, SyncProven: core.SyncSet{Names: []string{"c"}, K: 1},
 	},
 	OfDisk: core.OfDisk{
 		WalEpoch: 4, SystemID: 18446744073709551615, Voted: 3, VotedRev: 8, PromisedIn: 4, MayLackWAL: true,
-		MustReach: core.Position{Timeline: 2, LSN: 1 << 40},
+		MustReach: cluster.Position{Timeline: 2, LSN: 1 << 40},
 	},
 }
 

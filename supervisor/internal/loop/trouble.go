@@ -5,6 +5,7 @@ package loop
 import (
 	"sync"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
@@ -15,7 +16,7 @@ type writeHealth struct {
 	mu sync.Mutex
 	// failingSince is when the first write failed since the last successful one; 0 when the last
 	// write succeeded.
-	failingSince core.Instant
+	failingSince cluster.Instant
 	// problem is the reason why writes fail while reads work. It is empty if writes work, and if
 	// reads fail as well.
 	problem string
@@ -24,7 +25,7 @@ type writeHealth struct {
 // recordWrite records the result of a write. A failed write shows a problem with writes only if
 // reads worked between two failures: the first write failed, then a read succeeded, then this write
 // failed. Otherwise the whole DCS was unavailable.
-func (l *Loop) recordWrite(sent core.Instant, a dcsdata.CommitResult) {
+func (l *Loop) recordWrite(sent cluster.Instant, a dcsdata.CommitResult) {
 	readAt := l.reader.lastRead()
 	w := &l.writeHealth
 	w.mu.Lock()

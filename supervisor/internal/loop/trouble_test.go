@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -48,7 +48,7 @@ func TestDCSTakesNoWrites(t *testing.T) {
 			n.dcs.set(func(r *register) { r.fault = works })
 			await(t, "end of the outage", 5*time.Second, func() bool { return n.dcsHealth().Healthy })
 		}
-		pass(time.Duration(core.Second))
+		pass(time.Duration(cluster.Second))
 		if no := n.journal.count("dcs can be read, but accepts no writes"); no != 1 {
 			t.Errorf("an outage was logged as refused writes: %d", no)
 		}

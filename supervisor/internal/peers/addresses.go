@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Host names are looked up again after lookUpEvery, or after lookUpSoon if a lookup failed.
@@ -55,7 +55,7 @@ func (b *addressBook) findContact(name string) (contact, bool) {
 
 // SetMembers sets the members of the cluster; this one may be among them. It forgets what was
 // received from anybody else.
-func (p *Peers) SetMembers(members []core.Versioned[core.Member]) {
+func (p *Peers) SetMembers(members []cluster.Versioned[cluster.Member]) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.book.met && p.hasMembers(members) {
@@ -82,7 +82,7 @@ func (p *Peers) SetMembers(members []core.Versioned[core.Member]) {
 }
 
 // hasMembers reports whether the address book already contains these members. The caller holds mu.
-func (p *Peers) hasMembers(members []core.Versioned[core.Member]) bool {
+func (p *Peers) hasMembers(members []cluster.Versioned[cluster.Member]) bool {
 	i := 0
 	for _, m := range members {
 		if m.Value.Name == p.Name {

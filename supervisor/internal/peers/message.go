@@ -10,6 +10,7 @@ import (
 	"errors"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/secretfile"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -155,20 +156,20 @@ func decodeMessage(data []byte, secrets ...[]byte) (message, error) {
 			Alone:   flags&flagAlone != 0,
 			Stalled: flags&flagStalled != 0,
 		}
-		m.beat.Epoch, m.beat.SentAt, m.beat.Ask = core.Epoch(
+		m.beat.Epoch, m.beat.SentAt, m.beat.Ask = cluster.Epoch(
 			r.readNumber(),
-		), core.Instant(
+		), cluster.Instant(
 			r.readNumber(),
-		), core.Span(
+		), cluster.Span(
 			r.readNumber(),
 		)
 	case kindPromise:
 		m.promise = core.Promise{From: m.from, To: r.readText()}
-		m.promise.Epoch, m.promise.SentAt, m.promise.For = core.Epoch(
+		m.promise.Epoch, m.promise.SentAt, m.promise.For = cluster.Epoch(
 			r.readNumber(),
-		), core.Instant(
+		), cluster.Instant(
 			r.readNumber(),
-		), core.Span(
+		), cluster.Span(
 			r.readNumber(),
 		)
 	}

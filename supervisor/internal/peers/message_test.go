@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -16,7 +17,7 @@ import (
 func samples() []message {
 	return []message{
 		{cluster: "/service/demo", from: "a", session: 1<<64 - 1, kind: kindBeat, nonce: 3,
-			beat: core.Heartbeat{Name: "a", Epoch: 7, Open: true, SentAt: 1 << 62, Ask: core.Second}},
+			beat: core.Heartbeat{Name: "a", Epoch: 7, Open: true, SentAt: 1 << 62, Ask: cluster.Second}},
 		{
 			cluster: "/service/demo",
 			from:    "a",
@@ -32,7 +33,7 @@ func samples() []message {
 			beat:    core.Heartbeat{Name: "a", Epoch: 7, Open: true, Alone: true, Stalled: true, SentAt: 1},
 		},
 		{cluster: "/service/demo", from: "b", session: 2, kind: kindPromise, to: 9,
-			promise: core.Promise{From: "b", To: "a", Epoch: 7, SentAt: 5, For: core.Second}},
+			promise: core.Promise{From: "b", To: "a", Epoch: 7, SentAt: 5, For: cluster.Second}},
 		{cluster: "/service/demo", from: "b", session: 2, kind: kindProofRequest, nonce: 1<<64 - 1},
 		{cluster: "/service/demo", from: "b", session: 2, kind: kindConfirmation, to: 9, nonce: 5},
 	}

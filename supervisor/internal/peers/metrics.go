@@ -5,7 +5,7 @@ package peers
 import (
 	"errors"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Fault is why a datagram was dropped.
@@ -57,7 +57,7 @@ func (p *Peers) Counts() Counts {
 }
 
 // logEvery is the least time between two log entries about dropped datagrams.
-const logEvery = 60 * core.Second
+const logEvery = 60 * cluster.Second
 
 // countDropped counts a dropped datagram and reports whether the log should mention it. Datagrams
 // that restarts or reordering in the network explain are not worth an entry. The caller holds mu.

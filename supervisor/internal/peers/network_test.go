@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -137,14 +138,14 @@ func address(name string) netip.AddrPort {
 	return map[string]netip.AddrPort{"a": addrA, "b": addrB, "c": addrC}[name]
 }
 
-func members(names ...string) (out []core.Versioned[core.Member]) {
+func members(names ...string) (out []cluster.Versioned[cluster.Member]) {
 	for _, n := range names {
 		addr := address(n)
 		out = append(
 			out,
-			core.Versioned[core.Member]{
+			cluster.Versioned[cluster.Member]{
 				Rev:   1,
-				Value: core.Member{Name: n, API: addr.String(), Host: addr.Addr().String()},
+				Value: cluster.Member{Name: n, API: addr.String(), Host: addr.Addr().String()},
 			},
 		)
 	}
@@ -157,9 +158,9 @@ func (n *network) boot(t *testing.T, name, secret string, uptime time.Duration) 
 	h := &host{addr: address(name), log: &bytes.Buffer{}, offset: new(time.Duration)}
 	start := time.Now()
 	c := Config{
-		Cluster: "demo", Namespace: "/service", Name: name, Interval: 200 * core.Millisecond,
-		ProbeGrace: 300 * core.Millisecond,
-		Clock:      func() core.Instant { return core.Instant(uptime + time.Since(start) + *h.offset) },
+		Cluster: "demo", Namespace: "/service", Name: name, Interval: 200 * cluster.Millisecond,
+		ProbeGrace: 300 * cluster.Millisecond,
+		Clock:      func() cluster.Instant { return cluster.Instant(uptime + time.Since(start) + *h.offset) },
 		Log:        slog.New(slog.NewTextHandler(h.log, nil)),
 	}
 	if secret != "" {
@@ -211,4 +212,4 @@ func (h *host) of(name string) core.Heard {
 }
 
 // age returns how long ago the last heartbeat of a member arrived.
-func (h *host) age(name string) core.Span { return h.Clock().Sub(h.of(name).At) }
+func (h *host) age(name string) cluster.Span { return h.Clock().Sub(h.of(name).At) }

@@ -31,6 +31,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -45,11 +46,11 @@ type Config struct {
 	// member. All of them are accepted.
 	Secrets [][]byte
 	// Interval is the time between two heartbeats.
-	Interval core.Span
+	Interval cluster.Span
 	// ProbeGrace is how long PostgreSQL may take to answer before the loop is woken.
-	ProbeGrace core.Span
+	ProbeGrace cluster.Span
 	// Clock is CLOCK_BOOTTIME.
-	Clock func() core.Instant
+	Clock func() cluster.Instant
 	Log   *slog.Logger
 }
 
@@ -76,9 +77,9 @@ type Peers struct {
 	watch        silenceWatch
 	prober       prober
 	counts       Counts
-	lastLoggedAt core.Instant
+	lastLoggedAt cluster.Instant
 	// unreachedSince contains the members whose REST interfaces do not accept connections.
-	unreachedSince map[string]core.Instant
+	unreachedSince map[string]cluster.Instant
 
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -102,7 +103,7 @@ func New(c Config) *Peers {
 	p := &Peers{
 		Config: c, cluster: c.Namespace + "/" + c.Cluster, session: randomNumber(), changed: make(chan struct{}, 1),
 		sendNow: make(chan struct{}, 1), outgoing: make(chan datagram, 16), lookUpNow: make(chan struct{}, 1),
-		unreachedSince: map[string]core.Instant{},
+		unreachedSince: map[string]cluster.Instant{},
 	}
 	return p
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -33,7 +34,7 @@ func TestHeartbeatArrives(t *testing.T) {
 		a.SetHeartbeat(&leading)
 		synctest.Wait()
 		got := b.of("a")
-		want := core.Heard{Name: "a", At: core.Instant(core.Second * 60), Heartbeat: leading}
+		want := core.Heard{Name: "a", At: cluster.Instant(cluster.Second * 60), Heartbeat: leading}
 		want.Heartbeat.SentAt = got.Heartbeat.SentAt
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Fatal(diff)
@@ -43,7 +44,7 @@ func TestHeartbeatArrives(t *testing.T) {
 		}
 		for range 20 {
 			a.ticks(500*time.Millisecond, leading)
-			if b.age("a") > 200*core.Millisecond {
+			if b.age("a") > 200*cluster.Millisecond {
 				t.Errorf("last beat %s ago", b.age("a"))
 			}
 		}
@@ -54,7 +55,7 @@ func TestHeartbeatArrives(t *testing.T) {
 			t.Errorf("%d datagrams in 10s", sent)
 		}
 		if heard := a.of("b"); heard.At != 0 || heard.Answered == 0 ||
-			a.Clock().Sub(heard.Answered) > 300*core.Millisecond {
+			a.Clock().Sub(heard.Answered) > 300*cluster.Millisecond {
 			t.Errorf("who leads hears %+v", heard)
 		}
 		if a.nudged() {
@@ -87,7 +88,7 @@ func TestChangedHeartbeatIsSentAtOnce(t *testing.T) {
 			}
 		}
 		asking := leading
-		asking.Ask = core.Second
+		asking.Ask = cluster.Second
 		a.SetHeartbeat(&asking)
 		for range 5 {
 			synctest.Wait()
@@ -106,7 +107,7 @@ func TestHangingLoopFallsSilent(t *testing.T) {
 		a, b := n.boot(t, "a", secret, time.Hour), n.boot(t, "b", secret, time.Hour)
 		a.SetHeartbeat(&leading)
 		pass(5 * time.Second)
-		if age := b.age("a"); age < 3400*core.Millisecond || age > 3700*core.Millisecond {
+		if age := b.age("a"); age < 3400*cluster.Millisecond || age > 3700*cluster.Millisecond {
 			t.Errorf("last heard %s ago", age)
 		}
 		n.sent(addrA, addrB)
@@ -134,12 +135,12 @@ func TestSilenceWakesLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		a, b := n.boot(t, "a", secret, time.Hour), n.boot(t, "b", secret, time.Hour)
-		b.WatchForSilence("a", 266*core.Millisecond)
+		b.WatchForSilence("a", 266*cluster.Millisecond)
 		a.ticks(5050*time.Millisecond, leading) // the last heartbeat was sent 50 ms before
 		b.nudged()
 		n.lose(func(_, _ netip.AddrPort) bool { return true })
 		pass(200 * time.Millisecond)
-		b.WatchForSilence("a", 266*core.Millisecond) // repeated, as the loop does at every tick
+		b.WatchForSilence("a", 266*cluster.Millisecond) // repeated, as the loop does at every tick
 		if b.nudged() {
 			t.Error("told too early")
 		}
@@ -185,7 +186,7 @@ func TestUnansweredHeartbeats(t *testing.T) {
 			secret,
 			time.Hour,
 		)
-		a.WatchForSilence("a", 533*core.Millisecond)
+		a.WatchForSilence("a", 533*cluster.Millisecond)
 		a.ticks(5050*time.Millisecond, leading)
 		a.nudged()
 		n.lose(func(from, _ netip.AddrPort) bool { return from == addrB })
@@ -199,7 +200,7 @@ func TestUnansweredHeartbeats(t *testing.T) {
 		}
 		n.lose(func(from, _ netip.AddrPort) bool { return from != addrA })
 		a.ticks(800*time.Millisecond, leading)
-		if !a.nudged() || b.age("a") > 200*core.Millisecond || c.age("a") > 200*core.Millisecond {
+		if !a.nudged() || b.age("a") > 200*cluster.Millisecond || c.age("a") > 200*cluster.Millisecond {
 			t.Error("not told that nobody answers")
 		}
 		n.lose(nil)
@@ -216,7 +217,7 @@ func TestShortSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
 		a, b := n.boot(t, "a", secret, time.Hour), n.boot(t, "b", secret, time.Hour)
-		b.WatchForSilence("a", 266*core.Millisecond)
+		b.WatchForSilence("a", 266*cluster.Millisecond)
 		a.ticks(time.Second, leading)
 		n.lose(func(_, _ netip.AddrPort) bool { return true })
 		a.ticks(300*time.Millisecond, leading)
@@ -234,7 +235,7 @@ func TestPromiseReachesLeader(t *testing.T) {
 	modes(t, func(t *testing.T, secret string) {
 		n := newNetwork()
 		a, b := n.boot(t, "a", secret, time.Hour), n.boot(t, "b", secret, time.Minute)
-		promise := core.Promise{From: "b", To: "a", Epoch: 7, For: 2 * core.Second}
+		promise := core.Promise{From: "b", To: "a", Epoch: 7, For: 2 * cluster.Second}
 		b.SendPromise(promise)
 		synctest.Wait()
 		if len(n.sent(addrB, addrA)) != 0 {
@@ -249,8 +250,8 @@ func TestPromiseReachesLeader(t *testing.T) {
 		}
 		shorter, older, future := promise, promise, promise
 		shorter.For--
-		older.Epoch, older.For = 6, core.Span(1e12)
-		future.SentAt += core.Instant(core.Second)
+		older.Epoch, older.For = 6, cluster.Span(1e12)
+		future.SentAt += cluster.Instant(cluster.Second)
 		for _, worse := range []core.Promise{shorter, older, future, promise} {
 			b.SendPromise(worse)
 			synctest.Wait()
@@ -275,7 +276,7 @@ func TestPromiseToFormerProcess(t *testing.T) {
 		a, b := n.boot(t, "a", secret, time.Hour), n.boot(t, "b", secret, time.Minute)
 		a.SetHeartbeat(&leading)
 		synctest.Wait()
-		b.SendPromise(core.Promise{From: "b", To: "a", Epoch: 7, For: core.Second, SentAt: b.of("a").Heartbeat.SentAt})
+		b.SendPromise(core.Promise{From: "b", To: "a", Epoch: 7, For: cluster.Second, SentAt: b.of("a").Heartbeat.SentAt})
 		synctest.Wait()
 		recorded := n.sent(addrB, addrA)
 		a.stop()
@@ -321,11 +322,11 @@ func TestRecordedBeats(t *testing.T) {
 		}
 		again := n.boot(t, "a", secret, 0) // after a reboot, the clock begins at zero
 		again.ticks(time.Second, leading)
-		if b.age("a") > 200*core.Millisecond {
+		if b.age("a") > 200*cluster.Millisecond {
 			t.Errorf("after the reboot: last heard %s ago", b.age("a"))
 		}
 		replay()
-		if b.age("a") < 8*core.Second {
+		if b.age("a") < 8*cluster.Second {
 			t.Errorf("beats of a former process count after the reboot: last heard %s ago", b.age("a"))
 		}
 	})
@@ -348,7 +349,7 @@ func TestHeldBackBeats(t *testing.T) {
 			n.inject(p.data, p.from, p.to)
 			pass(200 * time.Millisecond)
 		}
-		if at := b.of("a").At; at.Sub(dead) > 2*core.Second {
+		if at := b.of("a").At; at.Sub(dead) > 2*cluster.Second {
 			t.Errorf("looked alive for %s", at.Sub(dead))
 		}
 	})
@@ -365,7 +366,7 @@ func TestClockThatStoodStill(t *testing.T) {
 		*b.offset += 30 * time.Second
 		b.mu.Unlock()
 		a.ticks(time.Second, leading)
-		if b.age("a") > 200*core.Millisecond {
+		if b.age("a") > 200*cluster.Millisecond {
 			t.Errorf("last heard %s ago", b.age("a"))
 		}
 	})
@@ -443,7 +444,7 @@ func TestSourceWithoutSecret(t *testing.T) {
 		}
 		b.SetMembers(members("a", "b"))
 		a.ticks(time.Second, leading)
-		if b.age("a") > 200*core.Millisecond {
+		if b.age("a") > 200*cluster.Millisecond {
 			t.Error("not heard")
 		}
 		a.SetHeartbeat(nil)

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -60,7 +61,7 @@ func (p *Peers) SetProbeTarget(peer *core.Peer) {
 	p.running.Go(func() { repeatProbe(ctx, probeEvery, func() { p.probePostgres(ctx, target) }) })
 	p.running.Go(func() {
 		repeatProbe(ctx, silentHostProbeEvery, func() {
-			if p.Clock().Sub(p.ProbeState().HostAnsweredAt) > core.Span(probeEvery-silentHostProbeEvery) {
+			if p.Clock().Sub(p.ProbeState().HostAnsweredAt) > cluster.Span(probeEvery-silentHostProbeEvery) {
 				p.running.Go(func() { p.probeSupervisor(ctx, peer.Name) })
 			}
 		})

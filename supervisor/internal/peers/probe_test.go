@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/bare/baretest"
 )
@@ -39,12 +40,12 @@ func await(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-func bootNow() core.Instant {
+func bootNow() cluster.Instant {
 	var now unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &now); err != nil {
 		panic(err)
 	}
-	return core.Instant(now.Nano())
+	return cluster.Instant(now.Nano())
 }
 
 // real creates a Peers with a real socket.
@@ -57,8 +58,8 @@ func realAt(t *testing.T, name, secret, address string) *Peers {
 	t.Helper()
 	p := New(Config{
 		Cluster: "demo", Namespace: "/service", Name: name, Listen: address,
-		Secrets: [][]byte{[]byte(secret)}, Interval: 20 * core.Millisecond,
-		ProbeGrace: 300 * core.Millisecond, Clock: bootNow, Log: slog.New(slog.DiscardHandler),
+		Secrets: [][]byte{[]byte(secret)}, Interval: 20 * cluster.Millisecond,
+		ProbeGrace: 300 * cluster.Millisecond, Clock: bootNow, Log: slog.New(slog.DiscardHandler),
 	})
 	if err := p.Open(); err != nil {
 		t.Fatal(err)
@@ -67,9 +68,9 @@ func realAt(t *testing.T, name, secret, address string) *Peers {
 	return p
 }
 
-func record(p *Peers) core.Versioned[core.Member] {
+func record(p *Peers) cluster.Versioned[cluster.Member] {
 	addr := p.socket.(*net.UDPConn).LocalAddr().(*net.UDPAddr).AddrPort()
-	return core.Versioned[core.Member]{Rev: 1, Value: core.Member{Name: p.Name, API: addr.String(), Host: "localhost"}}
+	return cluster.Versioned[cluster.Member]{Rev: 1, Value: cluster.Member{Name: p.Name, API: addr.String(), Host: "localhost"}}
 }
 
 // Ensure two supervisors receive each other's heartbeats over real sockets, with an address and
@@ -79,7 +80,7 @@ func TestRealSockets(t *testing.T) {
 	byName := record(b)
 	_, port, _ := net.SplitHostPort(byName.Value.API)
 	byName.Value.API = "localhost:" + port
-	book := []core.Versioned[core.Member]{record(a), byName}
+	book := []cluster.Versioned[cluster.Member]{record(a), byName}
 	a.SetMembers(book)
 	b.SetMembers(book)
 	await(t, "beat", func() bool {
@@ -87,9 +88,9 @@ func TestRealSockets(t *testing.T) {
 		return len(b.LastHeard()) == 1 && sameContent(b.LastHeard()[0].Heartbeat, leading)
 	})
 	b.SendPromise(
-		core.Promise{From: "b", To: "a", Epoch: 7, SentAt: b.LastHeard()[0].Heartbeat.SentAt, For: core.Second},
+		core.Promise{From: "b", To: "a", Epoch: 7, SentAt: b.LastHeard()[0].Heartbeat.SentAt, For: cluster.Second},
 	)
-	await(t, "promise", func() bool { return len(a.LastHeard()) == 1 && a.LastHeard()[0].Promise.For == core.Second })
+	await(t, "promise", func() bool { return len(a.LastHeard()) == 1 && a.LastHeard()[0].Promise.For == cluster.Second })
 	if c := a.Counts(); c.Sent == 0 || c.Unsent != 0 {
 		t.Errorf("%+v", c)
 	}
@@ -110,8 +111,8 @@ func TestAddressInUse(t *testing.T) {
 	other := take()
 	address := other.LocalAddr().String()
 	a, b := real(t, "a", secret), realAt(t, "b", secret, address)
-	book := []core.Versioned[core.Member]{
-		record(a), {Rev: 1, Value: core.Member{Name: "b", API: address, Host: "localhost"}},
+	book := []cluster.Versioned[cluster.Member]{
+		record(a), {Rev: 1, Value: cluster.Member{Name: "b", API: address, Host: "localhost"}},
 	}
 	a.SetMembers(book)
 	b.SetMembers(book)
@@ -225,7 +226,7 @@ func TestRefusedConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := supervisor.Addr().String()
-	p.SetMembers([]core.Versioned[core.Member]{{Rev: 1, Value: core.Member{Name: "b", API: at, Host: "127.0.0.1"}}})
+	p.SetMembers([]cluster.Versioned[cluster.Member]{{Rev: 1, Value: cluster.Member{Name: "b", API: at, Host: "127.0.0.1"}}})
 	p.SetProbeTarget(peer)
 	await(t, "answers", func() bool { return p.ProbeState().AnsweredAt != 0 && p.ProbeState().HostAnsweredAt != 0 })
 	if since := p.ProbeState().RefusedSince; since != 0 {
@@ -259,7 +260,7 @@ func TestUnreached(t *testing.T) {
 	at := supervisor.Addr().String()
 	supervisor.Close()
 	began := bootNow()
-	p.SetMembers([]core.Versioned[core.Member]{{Rev: 1, Value: core.Member{Name: "b", API: at, Host: "127.0.0.1"}}})
+	p.SetMembers([]cluster.Versioned[cluster.Member]{{Rev: 1, Value: cluster.Member{Name: "b", API: at, Host: "127.0.0.1"}}})
 	await(t, "report", func() bool { return len(p.Unreached()) == 1 })
 	if u := p.Unreached()[0]; u.Name != "b" || u.Since < began {
 		t.Errorf("%+v, began at %d", u, began)

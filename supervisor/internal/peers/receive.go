@@ -9,18 +9,19 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 const (
 	// maxExtraDelay is how much longer than the quickest heartbeat a heartbeat may take to arrive.
-	maxExtraDelay = 500 * core.Millisecond
+	maxExtraDelay = 500 * cluster.Millisecond
 	// nonceLife is how long a challenge may be answered.
-	nonceLife = core.Second
+	nonceLife = cluster.Second
 	// minAskInterval is the least time between two challenges to the same sender.
-	minAskInterval = 100 * core.Millisecond
+	minAskInterval = 100 * cluster.Millisecond
 	// notableSilence is the time without a heartbeat after which the next heartbeat wakes the loop.
-	notableSilence = core.Second
+	notableSilence = cluster.Second
 	// driftPercent is more than the clocks of two hosts may drift apart.
 	driftPercent = 1
 	// maxStrangers limits how many senders are remembered before the members are known.
@@ -35,17 +36,17 @@ type sender struct {
 	addr    netip.AddrPort
 	// at is when beat arrived. leastClockLead is the least difference between this host's clock and
 	// the sender's at that time. It shows which heartbeats were delayed for a long time.
-	at             core.Instant
+	at             cluster.Instant
 	beat           core.Heartbeat
-	leastClockLead core.Span
+	leastClockLead cluster.Span
 	// promise is the promise to this process that lasts longest.
 	promise core.Promise
 	// answered is when this process sent the last heartbeat that the other supervisor has received.
-	answered core.Instant
+	answered cluster.Instant
 	// nonce is the random number of the last challenge. nonceMadeAt is when the number was created,
 	// and askedAt is when the challenge was last sent.
 	nonce                uint64
-	nonceMadeAt, askedAt core.Instant
+	nonceMadeAt, askedAt cluster.Instant
 }
 
 // receiveDatagrams receives datagrams until ctx ends.
@@ -150,20 +151,20 @@ func (p *Peers) handleHeartbeat(m message, from netip.AddrPort) Fault {
 // isRecent reports whether a heartbeat was sent a moment ago. The argument ahead is the difference
 // between this host's clock and the sender's, as the heartbeat shows it. An old heartbeat that
 // somebody sends again shows a greater difference than the quickest heartbeat.
-func (s *sender) isRecent(ahead core.Span, now core.Instant) bool {
+func (s *sender) isRecent(ahead cluster.Span, now cluster.Instant) bool {
 	return ahead <= s.leastLeadAt(now)+maxExtraDelay
 }
 
 // answersChallenge reports whether a heartbeat contains the random number of the last challenge.
 // This proves that its sender is alive.
-func (s *sender) answersChallenge(m message, now core.Instant) bool {
+func (s *sender) answersChallenge(m message, now cluster.Instant) bool {
 	return m.nonce != 0 && m.nonce == s.nonce && now.Sub(s.nonceMadeAt) <= nonceLife
 }
 
 // handleConfirmation processes the confirmation that a member receives this process's heartbeats.
 // The caller holds mu.
 func (p *Peers) handleConfirmation(m message) Fault {
-	sent := core.Instant(m.nonce)
+	sent := cluster.Instant(m.nonce)
 	if m.to != p.session || sent > p.ownHeartbeat.sentAt {
 		return Unproven
 	}
@@ -179,12 +180,12 @@ func (p *Peers) handleConfirmation(m message) Fault {
 
 // leastLeadAt returns the least difference between this host's clock and the sender's, as far as is
 // known now.
-func (s *sender) leastLeadAt(now core.Instant) core.Span {
+func (s *sender) leastLeadAt(now cluster.Instant) cluster.Span {
 	return s.leastClockLead + now.Sub(s.at)*driftPercent/100
 }
 
 // askForProof makes a sender prove that it is alive. The caller holds mu.
-func (p *Peers) askForProof(s *sender, to netip.AddrPort, now core.Instant) {
+func (p *Peers) askForProof(s *sender, to netip.AddrPort, now cluster.Instant) {
 	if s.askedAt != 0 && now.Sub(s.askedAt) < minAskInterval {
 		return
 	}

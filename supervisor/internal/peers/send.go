@@ -8,19 +8,20 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // maxTickAge is how long a heartbeat is repeated after the last tick of the loop. If the loop
 // hangs, the heartbeats stop. The loop ticks at least once a second.
-const maxTickAge = 1500 * core.Millisecond
+const maxTickAge = 1500 * cluster.Millisecond
 
 // ownHeartbeat is the heartbeat that this process sends.
 type ownHeartbeat struct {
 	beat *core.Heartbeat
 	// confirmedAt is when the loop last confirmed the heartbeat. sentAt is when it was last sent.
-	confirmedAt core.Instant
-	sentAt      core.Instant
+	confirmedAt cluster.Instant
+	sentAt      cluster.Instant
 	// repeating says that the sending goroutine repeats the heartbeat.
 	repeating bool
 }
@@ -92,7 +93,7 @@ func (p *Peers) sendToAll() bool {
 
 // memberFellSilent reports whether a member has not answered the last heartbeat, which is the first
 // that it missed. The caller holds mu.
-func (p *Peers) memberFellSilent(now core.Instant) bool {
+func (p *Peers) memberFellSilent(now cluster.Instant) bool {
 	return slices.ContainsFunc(p.senders, func(s *sender) bool {
 		return s.answered != 0 && now.Sub(s.answered)/p.Interval == 2
 	})

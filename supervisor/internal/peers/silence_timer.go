@@ -5,7 +5,7 @@ package peers
 import (
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // silenceWatch is the member whose silence must be noticed.
@@ -20,7 +20,7 @@ type silenceWatch struct {
 // WatchForSilence makes Changed receive a value once, when a member has been silent for the given
 // span. With the name of this member, it does so when nobody has answered this member for that
 // long. The next heartbeat or answer starts the time again. An empty name watches nobody.
-func (p *Peers) WatchForSilence(name string, after core.Span) {
+func (p *Peers) WatchForSilence(name string, after cluster.Span) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := &p.watch

@@ -9,13 +9,15 @@ import (
 	"io"
 	"time"
 
-	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // watchStartTimeout limits the wait for the first message of a watch. This message says that the
@@ -55,7 +57,7 @@ func (d *DCS) Read(ctx context.Context, prefix string, only ...string) (dcsdata.
 
 // Commit applies all writes if all compares hold. It returns no error: when nothing proves what
 // happened, the outcome is unknown.
-func (d *DCS) Commit(ctx context.Context, compares []core.Compare, writes []dcsdata.KeyValue) dcsdata.CommitResult {
+func (d *DCS) Commit(ctx context.Context, compares []cluster.Compare, writes []dcsdata.KeyValue) dcsdata.CommitResult {
 	s, err := d.plugin.configuredSession()
 	if err != nil {
 		return dcsdata.CommitResult{Outcome: core.OutcomeRefused, Message: err.Error()}
@@ -93,7 +95,7 @@ func commitOutcome(err error, trailer metadata.MD) core.Outcome {
 // watch ends, and always returns an error. Either the context ended, the plugin failed, or the
 // store no longer has the history since that revision. The caller then reads all keys and watches
 // again.
-func (d *DCS) Watch(ctx context.Context, prefix string, from core.Revision, changed func(dcsdata.Change)) error {
+func (d *DCS) Watch(ctx context.Context, prefix string, from cluster.Revision, changed func(dcsdata.Change)) error {
 	s, err := d.plugin.configuredSession()
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
@@ -14,7 +15,7 @@ import (
 // viewFromWire converts the answer to a read. It returns an error if a key is not under the prefix,
 // is out of order, or is newer than the whole view.
 func viewFromWire(r *pluginv1.ReadResponse, prefix string) (dcsdata.ReadResult, error) {
-	view := dcsdata.ReadResult{Revision: core.Revision(r.GetRevision())}
+	view := dcsdata.ReadResult{Revision: cluster.Revision(r.GetRevision())}
 	for i, kv := range r.GetKeys() {
 		key := keyFromWire(kv)
 		switch {
@@ -36,18 +37,18 @@ func viewFromWire(r *pluginv1.ReadResponse, prefix string) (dcsdata.ReadResult, 
 }
 
 func keyFromWire(kv *pluginv1.KeyValue) dcsdata.KeyValue {
-	return dcsdata.KeyValue{Key: kv.GetKey(), Value: kv.GetValue(), Rev: core.Revision(kv.GetModRevision())}
+	return dcsdata.KeyValue{Key: kv.GetKey(), Value: kv.GetValue(), Rev: cluster.Revision(kv.GetModRevision())}
 }
 
 func changeFromWire(r *pluginv1.WatchResponse) dcsdata.Change {
-	c := dcsdata.Change{Revision: core.Revision(r.GetRevision())}
+	c := dcsdata.Change{Revision: cluster.Revision(r.GetRevision())}
 	for _, e := range r.GetEvents() {
 		c.Keys = append(c.Keys, dcsdata.ChangedKey{KeyValue: keyFromWire(e.GetKeyValue()), Deleted: e.GetDeleted()})
 	}
 	return c
 }
 
-func commitToWire(compares []core.Compare, writes []dcsdata.KeyValue) *pluginv1.CommitRequest {
+func commitToWire(compares []cluster.Compare, writes []dcsdata.KeyValue) *pluginv1.CommitRequest {
 	r := &pluginv1.CommitRequest{}
 	for _, c := range compares {
 		r.Compares = append(r.Compares, &pluginv1.Compare{Key: c.Key, ModRevision: int64(c.Rev)})
@@ -73,7 +74,7 @@ func commitFromWire(r *pluginv1.CommitResponse) (dcsdata.CommitResult, error) {
 	case outcome == core.OutcomeDone && r.GetRevision() <= 0:
 		return dcsdata.CommitResult{}, fmt.Errorf("commit applied at revision %d", r.GetRevision())
 	case outcome == core.OutcomeDone:
-		result.Revision = core.Revision(r.GetRevision())
+		result.Revision = cluster.Revision(r.GetRevision())
 	}
 	return result, nil
 }

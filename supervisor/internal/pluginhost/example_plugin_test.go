@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -81,12 +82,12 @@ func superviseExample(t *testing.T, spec Spec) {
 	if found, err := h.Plugin("example").Configure(t.Context(), body); err != nil || HasErrors(found) {
 		t.Fatal(err, found)
 	}
-	must(t, h.Routers()[0].Apply(t.Context(), core.Routes{Epoch: 5, OwnRole: core.RoleStandby}))
+	must(t, h.Routers()[0].Apply(t.Context(), core.Routes{Epoch: 5, OwnRole: cluster.RoleStandby}))
 	raw, err := os.ReadFile(file)
 	if err != nil || !strings.Contains(string(raw), `"own_role": "standby"`) {
 		t.Errorf("routes file: %s, %v", raw, err)
 	}
-	if err := h.Routers()[0].Apply(t.Context(), core.Routes{Epoch: 4, OwnRole: core.RoleStandby}); err == nil {
+	if err := h.Routers()[0].Apply(t.Context(), core.Routes{Epoch: 4, OwnRole: cluster.RoleStandby}); err == nil {
 		t.Error("routes of an older epoch were applied")
 	}
 	must(t, h.Close())

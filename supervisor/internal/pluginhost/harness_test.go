@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging/logtest"
 )
@@ -50,7 +50,7 @@ func fakeSpec(t *testing.T, mode string) Spec {
 			Member:   "a",
 			Cluster:  "demo",
 			Launcher: "/bin/true",
-			TTL:      func() core.Span { return 3 * core.Second },
+			TTL:      func() cluster.Span { return 3 * cluster.Second },
 		},
 	}
 }

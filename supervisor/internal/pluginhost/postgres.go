@@ -10,6 +10,7 @@ import (
 	"time"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -39,7 +40,7 @@ func (h *Host) Postgres() *Postgres {
 // Observe calls seen with the state of PostgreSQL: immediately, after each change, and at least
 // once per interval. The field At is when the plugin read the state, or 0 if the plugin does not
 // say so. Observe blocks until the stream ends, and always returns an error.
-func (p *Postgres) Observe(ctx context.Context, interval core.Span, seen func(core.Postgres)) error {
+func (p *Postgres) Observe(ctx context.Context, interval cluster.Span, seen func(core.Postgres)) error {
 	s, err := p.plugin.configuredSession()
 	if err != nil {
 		return err

@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"io"
 
-	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+
+	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // callResult is the result of a call. The field note is a text for people after a success.
@@ -20,9 +22,9 @@ type callResult struct {
 	trailer metadata.MD
 	note    string
 	// doneAt is when the work ended, or 0 if the plugin does not say so.
-	doneAt core.Instant
+	doneAt cluster.Instant
 	// received is where the WAL of a detached standby ends.
-	received core.Position
+	received cluster.Position
 }
 
 // postgresCall performs one action with one RPC.
@@ -74,7 +76,7 @@ func streamingCall[Request any](
 		if err != nil {
 			return callResult{err: v.explainError(err)}
 		}
-		var doneAt core.Instant
+		var doneAt cluster.Instant
 		for {
 			step, err := stream.Recv()
 			if errors.Is(err, io.EOF) {
@@ -84,7 +86,7 @@ func streamingCall[Request any](
 				return callResult{err: v.explainError(err), trailer: stream.Trailer(), doneAt: doneAt}
 			}
 			v.restartTimer()
-			doneAt = core.Instant(step.GetDoneAtBoottimeNs())
+			doneAt = cluster.Instant(step.GetDoneAtBoottimeNs())
 			progress(jobFromWire(a, step))
 		}
 	}
@@ -109,7 +111,7 @@ func unaryCall[Request any, Response any, Answer unaryAnswer[Response]](
 		var answer Answer
 		answer, r.err = rpc(pluginv1.NewPostgresClient(s.conn), ctx, request(a), grpc.Trailer(&r.trailer))
 		if r.err == nil {
-			r.doneAt = core.Instant(answer.GetDoneAtBoottimeNs())
+			r.doneAt = cluster.Instant(answer.GetDoneAtBoottimeNs())
 		}
 		if r.err == nil && read != nil {
 			read(answer, &r)

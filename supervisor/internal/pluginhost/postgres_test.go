@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // instance records the name of every RPC and answers with err.
@@ -172,7 +174,7 @@ func TestObservationArrivesWhole(t *testing.T) {
 		SampledAtBoottimeNs: 12, SyncSettled: true, SyncBarrierLsn: 13,
 	}
 	want := core.Postgres{
-		At: 12, Status: core.StatusRunning, Role: core.RoleStandby, Message: "m", Empty: true,
+		At: 12, Status: cluster.StatusRunning, Role: cluster.RoleStandby, Message: "m", Empty: true,
 		SystemID: 1, Timeline: 2, LSN: 3, Received: 4, Replayed: 5,
 		Receiver: &core.Receiver{Status: "streaming", Host: "h", Port: 6, Silence: 7, Slot: "s", End: 14},
 		Senders: []core.Sender{
@@ -185,7 +187,7 @@ func TestObservationArrivesWhole(t *testing.T) {
 	}
 	p := postgresOf(t, &instance{observe: func(s pluginv1.Postgres_ObserveServer) error { return s.Send(sent) }})
 	var seen []core.Postgres
-	err := p.Observe(t.Context(), core.Second, func(pg core.Postgres) { seen = append(seen, pg) })
+	err := p.Observe(t.Context(), cluster.Second, func(pg core.Postgres) { seen = append(seen, pg) })
 	if diff := cmp.Diff([]core.Postgres{want}, seen); diff != "" {
 		t.Error(diff)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -62,7 +63,7 @@ func detachToWire(a core.Action) *pluginv1.DetachRequest {
 }
 
 func readDetached(r *pluginv1.DetachResponse, into *callResult) {
-	into.received = core.Position{Timeline: core.Timeline(r.GetTimeline()), LSN: core.LSN(r.GetLsn())}
+	into.received = cluster.Position{Timeline: cluster.Timeline(r.GetTimeline()), LSN: cluster.LSN(r.GetLsn())}
 	into.note = fmt.Sprintf("detached at %s on timeline %d", into.received.LSN, into.received.Timeline)
 }
 
@@ -98,17 +99,17 @@ func postgresFromWire(r *pluginv1.ObserveResponse) (core.Postgres, error) {
 		return core.Postgres{}, err
 	}
 	return core.Postgres{
-		At:             core.Instant(r.GetSampledAtBoottimeNs()),
+		At:             cluster.Instant(r.GetSampledAtBoottimeNs()),
 		Status:         status,
 		Role:           role,
 		Message:        r.GetMessage(),
 		Empty:          r.GetEmpty(),
 		HalfRewound:    r.GetHalfRewound(),
 		SystemID:       r.GetSystemIdentifier(),
-		Timeline:       core.Timeline(r.GetTimeline()),
-		LSN:            core.LSN(r.GetLsn()),
-		Received:       core.LSN(r.GetReceivedLsn()),
-		Replayed:       core.LSN(r.GetReplayedLsn()),
+		Timeline:       cluster.Timeline(r.GetTimeline()),
+		LSN:            cluster.LSN(r.GetLsn()),
+		Received:       cluster.LSN(r.GetReceivedLsn()),
+		Replayed:       cluster.LSN(r.GetReplayedLsn()),
 		Receiver:       receiver,
 		Senders:        sendersFromWire(r.GetSenders()),
 		PostmasterPID:  int(r.GetPostmasterPid()),
@@ -124,8 +125,8 @@ func postgresFromWire(r *pluginv1.ObserveResponse) (core.Postgres, error) {
 		SettingsTooLow: r.GetSettingsTooLow(),
 		Stalled:        r.GetStalled(),
 		FellShort:      r.GetFellShort(),
-		Confirmed:      core.LSN(r.GetConfirmedLsn()),
-		Namesake:       core.LSN(r.GetNamesakeLsn()),
+		Confirmed:      cluster.LSN(r.GetConfirmedLsn()),
+		Namesake:       cluster.LSN(r.GetNamesakeLsn()),
 		WorkDone:       r.GetWorkDone(),
 		Warnings:       r.GetWarnings(),
 		Advice:         r.GetAdvice(),
@@ -133,7 +134,7 @@ func postgresFromWire(r *pluginv1.ObserveResponse) (core.Postgres, error) {
 		Slots:          r.GetSlots(),
 		SyncNames:      r.GetSynchronousStandbyNames(),
 		SyncSettled:    r.GetSyncSettled(),
-		SyncBarrier:    core.LSN(r.GetSyncBarrierLsn()),
+		SyncBarrier:    cluster.LSN(r.GetSyncBarrierLsn()),
 		ReplayPaused:   r.GetReplayPaused(),
 		ReplayedAtUnix: r.GetReplayedAtUnixNs() / int64(time.Second),
 	}, nil
@@ -148,7 +149,7 @@ func receiverFromWire(r *pluginv1.Receiver) (*core.Receiver, error) {
 	}
 	return &core.Receiver{
 		Status: r.GetStatus(), Host: r.GetHost(), Port: uint16(r.GetPort()),
-		Silence: core.Span(r.GetSilenceNs()), Slot: r.GetSlot(), End: core.LSN(r.GetEndLsn()),
+		Silence: cluster.Span(r.GetSilenceNs()), Slot: r.GetSlot(), End: cluster.LSN(r.GetEndLsn()),
 	}, nil
 }
 
@@ -157,43 +158,43 @@ func sendersFromWire(list []*pluginv1.Sender) []core.Sender {
 	for _, s := range list {
 		senders = append(senders, core.Sender{
 			Member: s.GetMember(), State: s.GetState(), SyncState: s.GetSyncState(),
-			Sent: core.LSN(s.GetSentLsn()), Write: core.LSN(s.GetWriteLsn()),
-			Flush: core.LSN(s.GetFlushLsn()), Replay: core.LSN(s.GetReplayLsn()),
+			Sent: cluster.LSN(s.GetSentLsn()), Write: cluster.LSN(s.GetWriteLsn()),
+			Flush: cluster.LSN(s.GetFlushLsn()), Replay: cluster.LSN(s.GetReplayLsn()),
 		})
 	}
 	return senders
 }
 
-func statusFromWire(s pluginv1.Status) (core.Status, error) {
+func statusFromWire(s pluginv1.Status) (cluster.Status, error) {
 	switch s {
 	case pluginv1.Status_STATUS_ABSENT:
-		return core.StatusAbsent, nil
+		return cluster.StatusAbsent, nil
 	case pluginv1.Status_STATUS_UNUSABLE:
-		return core.StatusUnusable, nil
+		return cluster.StatusUnusable, nil
 	case pluginv1.Status_STATUS_STOPPED:
-		return core.StatusStopped, nil
+		return cluster.StatusStopped, nil
 	case pluginv1.Status_STATUS_CRASHED:
-		return core.StatusCrashed, nil
+		return cluster.StatusCrashed, nil
 	case pluginv1.Status_STATUS_STARTING:
-		return core.StatusStarting, nil
+		return cluster.StatusStarting, nil
 	case pluginv1.Status_STATUS_RUNNING:
-		return core.StatusRunning, nil
+		return cluster.StatusRunning, nil
 	case pluginv1.Status_STATUS_STOPPING:
-		return core.StatusStopping, nil
+		return cluster.StatusStopping, nil
 	case pluginv1.Status_STATUS_HUNG:
-		return core.StatusHung, nil
+		return cluster.StatusHung, nil
 	}
 	return "", unknownEnum(s)
 }
 
-func roleFromWire(r pluginv1.Role) (core.Role, error) {
+func roleFromWire(r pluginv1.Role) (cluster.Role, error) {
 	switch r {
 	case pluginv1.Role_ROLE_UNKNOWN:
-		return core.RoleUnknown, nil
+		return cluster.RoleUnknown, nil
 	case pluginv1.Role_ROLE_PRIMARY:
-		return core.RolePrimary, nil
+		return cluster.RolePrimary, nil
 	case pluginv1.Role_ROLE_STANDBY:
-		return core.RoleStandby, nil
+		return cluster.RoleStandby, nil
 	}
 	return "", unknownEnum(r)
 }

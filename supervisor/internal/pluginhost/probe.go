@@ -9,11 +9,13 @@ import (
 	"log/slog"
 	"os"
 
+	"google.golang.org/grpc/status"
+
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
-	"google.golang.org/grpc/status"
 )
 
 // Probe runs one plugin for a few calls. It does not restart the plugin. It changes nothing in the
@@ -97,7 +99,7 @@ func (p *Probe) Configure(ctx context.Context, body []byte) ([]Diagnostic, error
 
 // Commit sends a transaction to a DCS, like DCS.Commit. It returns an error unless the transaction
 // was applied. Configure must have succeeded.
-func (p *Probe) Commit(ctx context.Context, compares []core.Compare, writes []dcsdata.KeyValue) error {
+func (p *Probe) Commit(ctx context.Context, compares []cluster.Compare, writes []dcsdata.KeyValue) error {
 	answer, err := pluginv1.NewDCSClient(p.session.conn).Commit(ctx, commitToWire(compares, writes))
 	if err != nil {
 		return errors.New(status.Convert(err).Message())

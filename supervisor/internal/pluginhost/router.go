@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -54,7 +55,7 @@ func (r *Router) IsPooler() bool {
 // Pause makes the pooler hold the transactions of clients back. It returns when no transaction is
 // running any more, or returns an error after wait. The pause ends by itself after hold. After an
 // error the pooler may or may not hold transactions back: call Resume.
-func (r *Router) Pause(ctx context.Context, epoch core.Epoch, wait, hold core.Span) error {
+func (r *Router) Pause(ctx context.Context, epoch cluster.Epoch, wait, hold cluster.Span) error {
 	s, err := r.plugin.configuredSession()
 	if err != nil {
 		return err
@@ -67,7 +68,7 @@ func (r *Router) Pause(ctx context.Context, epoch core.Epoch, wait, hold core.Sp
 }
 
 // Resume ends a pause. It may be called more than once.
-func (r *Router) Resume(ctx context.Context, epoch core.Epoch) error {
+func (r *Router) Resume(ctx context.Context, epoch cluster.Epoch) error {
 	s, err := r.plugin.configuredSession()
 	if err != nil {
 		return err

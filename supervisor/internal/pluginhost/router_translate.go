@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -30,13 +31,13 @@ func endpointToWire(e core.Endpoint) *pluginv1.Endpoint {
 	return &pluginv1.Endpoint{Name: e.Name, Host: e.Host, Port: uint32(e.Port), LagBytes: e.LagBytes, Tags: e.Tags}
 }
 
-func ownRoleToWire(r core.Role) (pluginv1.OwnRole, error) {
+func ownRoleToWire(r cluster.Role) (pluginv1.OwnRole, error) {
 	switch r {
-	case core.RolePrimary:
+	case cluster.RolePrimary:
 		return pluginv1.OwnRole_OWN_ROLE_PRIMARY, nil
-	case core.RoleStandby:
+	case cluster.RoleStandby:
 		return pluginv1.OwnRole_OWN_ROLE_STANDBY, nil
-	case core.RoleUnknown:
+	case cluster.RoleUnknown:
 		return pluginv1.OwnRole_OWN_ROLE_NONE, nil
 	}
 	return pluginv1.OwnRole_OWN_ROLE_UNSPECIFIED, fmt.Errorf("role %q is not one a router knows", r)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -33,11 +34,11 @@ func (p *Postgres) SelfTest(ctx context.Context, r core.SelfTestRequest) (core.S
 	}
 	out := core.SelfTest{
 		PostmasterPID: int(answer.GetPostmasterPid()), Warnings: answer.GetWarnings(),
-		Defect:       core.Defect{Cause: core.DefectCause(answer.GetDefectCause()), Detail: answer.GetDefect()},
+		Defect:       cluster.Defect{Cause: cluster.DefectCause(answer.GetDefectCause()), Detail: answer.GetDefect()},
 		RestartCures: answer.GetRestartCures(), Overloaded: answer.GetOverloaded(),
 	}
 	for _, c := range answer.GetFailedConnections() {
-		failed := core.FailedConnection{Name: c.GetName(), Why: c.GetWhy(), Blocked: c.GetBlocked()}
+		failed := cluster.FailedConnection{Name: c.GetName(), Why: c.GetWhy(), Blocked: c.GetBlocked()}
 		out.Failed = append(out.Failed, core.FailedSince{FailedConnection: failed})
 	}
 	return out, nil

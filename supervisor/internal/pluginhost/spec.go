@@ -10,7 +10,7 @@ import (
 	"regexp"
 
 	"github.com/pgvigil/pgvigil/proto/handshake"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Kind is the kind of a plugin as the configuration names it.
@@ -75,13 +75,13 @@ type Context struct {
 	NoFailover bool
 	// TTL returns the present TTL. It is called each time when a plugin gets its context. nil means
 	// that there is no TTL.
-	TTL func() core.Span `json:"-"`
+	TTL func() cluster.Span `json:"-"`
 	// ClusterParameters returns the PostgreSQL parameters for the whole cluster. It is called each
 	// time when a plugin gets its context. It is nil for all plugins except that of PostgreSQL.
 	ClusterParameters func() map[string]string `json:"-"`
 }
 
-func (c Context) ttl() core.Span {
+func (c Context) ttl() cluster.Span {
 	if c.TTL == nil {
 		return 0
 	}

@@ -11,14 +11,16 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
+
+	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // connected returns a plugin whose services run in this process.
@@ -159,7 +161,7 @@ func TestCommitSendsWhatItIsGiven(t *testing.T) {
 	}})
 	d.Commit(
 		t.Context(),
-		[]core.Compare{{Key: "a", Rev: 4}, {Key: "b"}},
+		[]cluster.Compare{{Key: "a", Rev: 4}, {Key: "b"}},
 		[]dcsdata.KeyValue{{Key: "a", Value: []byte("x")}, {Key: "b"}},
 	)
 	want := &pluginv1.CommitRequest{
@@ -197,12 +199,12 @@ func TestWatchReportsUntilItEnds(t *testing.T) {
 		_ = s.Send(&pluginv1.WatchResponse{Revision: 4})
 		return status.Error(codes.OutOfRange, "compacted")
 	}})
-	var seen []core.Revision
+	var seen []cluster.Revision
 	err := d.Watch(t.Context(), "/a", 2, func(c dcsdata.Change) { seen = append(seen, c.Revision) })
 	if err == nil || !strings.Contains(err.Error(), "compacted") {
 		t.Errorf("watch ended with %v", err)
 	}
-	if diff := cmp.Diff([]core.Revision{3, 4}, seen); diff != "" {
+	if diff := cmp.Diff([]cluster.Revision{3, 4}, seen); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -216,7 +218,7 @@ func TestSilentStreamEndsAndRaisesSuspicion(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	err := (&Postgres{p}).Observe(ctx, core.Span(50*time.Millisecond)-core.Span(observeSlack), func(core.Postgres) {})
+	err := (&Postgres{p}).Observe(ctx, cluster.Span(50*time.Millisecond)-cluster.Span(observeSlack), func(core.Postgres) {})
 	var silence *SilenceError
 	if !errors.As(err, &silence) || silence.Bound != 50*time.Millisecond {
 		t.Errorf("silent stream ended with %v", err)
@@ -238,7 +240,7 @@ func TestRoutesArriveWhole(t *testing.T) {
 				Epoch:    3,
 				Primary:  &primary,
 				Replicas: []core.Endpoint{{Peer: core.Peer{Name: "b"}, LagBytes: 9}},
-				OwnRole:  core.RolePrimary,
+				OwnRole:  cluster.RolePrimary,
 			},
 		),
 	)

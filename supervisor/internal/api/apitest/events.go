@@ -5,7 +5,7 @@ package apitest
 import (
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
@@ -18,8 +18,8 @@ func Events() []events.Record {
 		events.Event
 	}{
 		{-300, 1, events.Event{Kind: events.PrimaryStopping, About: "standby"}},
-		{-160, 1, events.Event{Kind: events.GaveUp, About: "standby", Detail: string(core.CauseSwitchover)}},
-		{-160, 0, events.Event{Kind: events.GaveUp, About: "standby", Detail: string(core.CauseSwitchover)}},
+		{-160, 1, events.Event{Kind: events.GaveUp, About: "standby", Detail: string(cluster.CauseSwitchover)}},
+		{-160, 0, events.Event{Kind: events.GaveUp, About: "standby", Detail: string(cluster.CauseSwitchover)}},
 		{-150, 0, events.Event{Kind: events.TookOver, About: "mdw", Detail: "V-190"}},
 		{0, 0, events.Event{Kind: events.Opened, About: "mdw"}},
 		{400, 1, events.Event{Kind: events.Follows, About: "mdw"}},

@@ -10,15 +10,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // Now is the instant at which the snapshots were taken.
-const Now = core.Instant(1000 * core.Second)
+const Now = cluster.Instant(1000 * cluster.Second)
 
 // TTL is the length of the lease.
-const TTL = 30 * core.Second
+const TTL = 30 * cluster.Second
 
 // wallClock is 2026-03-01 12:00:00 UTC.
 const wallClock = int64(1772366400)
@@ -35,10 +36,10 @@ func (s *Source) Snapshot() *status.Snapshot { return s.p.Load() }
 func (s *Source) Publish(snap *status.Snapshot) { s.p.Store(snap) }
 
 // Operator is a function that implements status.Operator.
-type Operator func(context.Context, status.Request) (core.Operation, error)
+type Operator func(context.Context, status.Request) (cluster.Operation, error)
 
 // Submit calls the function.
-func (o Operator) Submit(ctx context.Context, r status.Request) (core.Operation, error) {
+func (o Operator) Submit(ctx context.Context, r status.Request) (cluster.Operation, error) {
 	return o(ctx, r)
 }
 
@@ -58,17 +59,17 @@ func (o Operator) PreviewSwitchover(r status.Request) (core.Forecast, error) {
 
 // PreviewRestart returns a restart of the members in the request, or of all members. It refuses a
 // restart of standby1 alone.
-func (o Operator) PreviewRestart(r status.Request) (core.RollingRestart, error) {
+func (o Operator) PreviewRestart(r status.Request) (cluster.RollingRestart, error) {
 	names := r.Restart.Members
 	if len(names) == 0 {
 		names = []string{"mdw", "standby", "standby1"}
 	}
 	if slices.Equal(names, []string{"standby1"}) {
-		return core.RollingRestart{}, &core.Refusal{Reason: "the supervisor of standby1 is silent"}
+		return cluster.RollingRestart{}, &cluster.Refusal{Reason: "the supervisor of standby1 is silent"}
 	}
-	out := core.RollingRestart{InPlace: r.Restart.InPlace}
+	out := cluster.RollingRestart{InPlace: r.Restart.InPlace}
 	for _, name := range names {
-		out.Targets = append(out.Targets, core.RestartTarget{Name: name, Postmaster: "1/1"})
+		out.Targets = append(out.Targets, cluster.RestartTarget{Name: name, Postmaster: "1/1"})
 	}
 	return out, nil
 }
@@ -76,19 +77,19 @@ func (o Operator) PreviewRestart(r status.Request) (core.RollingRestart, error) 
 // Primary returns the snapshot of mdw, which leads.
 func Primary() *status.Snapshot {
 	s := baseSnapshot("mdw")
-	s.Hold = core.Hold{Epoch: 7, RenewedAt: Now, Deadline: Now.Add(21 * core.Second), Record: s.View.Leader.Value}
+	s.Hold = core.Hold{Epoch: 7, RenewedAt: Now, Deadline: Now.Add(21 * cluster.Second), Record: s.View.Leader.Value}
 	s.Postgres = &core.Postgres{
-		At: Now, Status: core.StatusRunning, Role: core.RolePrimary, SystemID: 7345678901234567890, Timeline: 3,
+		At: Now, Status: cluster.StatusRunning, Role: cluster.RolePrimary, SystemID: 7345678901234567890, Timeline: 3,
 		LSN: 0x3000148, PostmasterPID: 4711, StartedUnix: wallClock - 3600, ServerVersion: 170002, Launched: true,
 		Senders: []core.Sender{
 			{Member: "standby", State: "streaming", SyncState: "async", Flush: 0x3000148, Replay: 0x3000148},
 			{Member: "standby1", State: "streaming", SyncState: "async", Flush: 0x3000148, Replay: 0x2000000},
 		},
 	}
-	s.Deadman = core.Deadman{Present: true, ArmedUntil: Now.Add(20 * core.Second)}
+	s.Deadman = core.Deadman{Present: true, ArmedUntil: Now.Add(20 * cluster.Second)}
 	s.Watchdog = status.Watchdog{
 		Mode: "required", Armed: true, Timeout: 25 * time.Second,
-		Fires: Now.Add(21500 * core.Millisecond), LastReset: "watchdog",
+		Fires: Now.Add(21500 * cluster.Millisecond), LastReset: "watchdog",
 	}
 	return s
 }
@@ -97,7 +98,7 @@ func Primary() *status.Snapshot {
 func Standby() *status.Snapshot {
 	s := baseSnapshot("standby")
 	s.Postgres = &core.Postgres{
-		At: Now, Status: core.StatusRunning, Role: core.RoleStandby, SystemID: 7345678901234567890, Timeline: 3,
+		At: Now, Status: cluster.StatusRunning, Role: cluster.RoleStandby, SystemID: 7345678901234567890, Timeline: 3,
 		LSN: 0x3000148, Received: 0x3000148, Replayed: 0x3000148, PostmasterPID: 815, StartedUnix: wallClock - 1800,
 		ServerVersion: 170002, ReplayedAtUnix: wallClock - 2, Upstream: "mdw",
 		Receiver: &core.Receiver{Status: "streaming", Host: "10.0.0.1", Port: 5432},
@@ -115,8 +116,8 @@ func Standby() *status.Snapshot {
 // commit.
 func Quorum() *status.Snapshot {
 	s := Primary()
-	s.View.Cohort = core.Versioned[core.Cohort]{
-		Value: core.Cohort{Epoch: 7, Members: []string{"mdw", "standby", "standby1"}, K: 1},
+	s.View.Cohort = cluster.Versioned[cluster.Cohort]{
+		Value: cluster.Cohort{Epoch: 7, Members: []string{"mdw", "standby", "standby1"}, K: 1},
 		Rev:   860,
 	}
 	s.View.Members = slices.Clone(s.View.Members)
@@ -128,8 +129,8 @@ func Quorum() *status.Snapshot {
 				From:   "standby",
 				To:     "mdw",
 				Epoch:  7,
-				SentAt: Now.Add(-core.Second),
-				For:    30 * core.Second,
+				SentAt: Now.Add(-cluster.Second),
+				For:    30 * cluster.Second,
 			},
 		},
 	}
@@ -149,10 +150,10 @@ func Electing() *status.Snapshot {
 	s.LeaderLive, s.VotedEpoch = false, 7
 	s.View.Members[1].Value.Detached, s.View.Members[1].Value.Streaming = true, false
 	s.View.Members[2].Value.MayLackWAL = true
-	s.View.Ballots = []core.Versioned[core.Ballot]{
-		{Value: core.Ballot{Name: "mdw", Epoch: 6, Timeline: 2, LSN: 0x2000000}, Rev: 500},
+	s.View.Ballots = []cluster.Versioned[cluster.Ballot]{
+		{Value: cluster.Ballot{Name: "mdw", Epoch: 6, Timeline: 2, LSN: 0x2000000}, Rev: 500},
 		{
-			Value: core.Ballot{
+			Value: cluster.Ballot{
 				Name:     "standby",
 				Epoch:    7,
 				Timeline: 3,
@@ -167,11 +168,11 @@ func Electing() *status.Snapshot {
 	s.Heard = []core.Heard{
 		{
 			Name:      "mdw",
-			At:        Now.Add(-1200 * core.Millisecond),
+			At:        Now.Add(-1200 * cluster.Millisecond),
 			Heartbeat: core.Heartbeat{Name: "mdw", Epoch: 7, Open: true},
 		},
 	}
-	s.Probe = core.Probe{Name: "mdw", Since: Now.Add(-900 * core.Millisecond)}
+	s.Probe = core.Probe{Name: "mdw", Since: Now.Add(-900 * cluster.Millisecond)}
 	s.Heartbeats = status.Heartbeats{Received: 4711, Sent: 1, Dropped: map[string]uint64{}}
 	return s
 }
@@ -201,20 +202,20 @@ func baseSnapshot(name string) *status.Snapshot {
 			{Name: "etcd", Kind: "dcs", Version: "0.1.0", PID: 101, Up: true, Healthy: true, Servers: 3, ServersAnswering: 3},
 			{Name: "postgres", Kind: "postgres", Version: "0.1.0", PID: 102, Up: true, Healthy: true, Restarts: 1},
 		},
-		DCSSeen: Now - core.Instant(200*core.Millisecond), DCSSeenUnix: wallClock, LeaderLive: true,
+		DCSSeen: Now - cluster.Instant(200*cluster.Millisecond), DCSSeenUnix: wallClock, LeaderLive: true,
 		Watchdog: status.Watchdog{Mode: "off"},
 	}
 }
 
 // View returns the contents of the DCS.
-func View() *core.View {
-	return &core.View{
+func View() *cluster.View {
+	return &cluster.View{
 		Revision: 900, AskedAt: Now, SeenAt: Now,
-		Identity: core.Versioned[core.Identity]{Value: core.Identity{SystemID: 7345678901234567890}, Rev: 10},
-		Config:   core.Versioned[core.Config]{Rev: 11},
-		Epoch:    core.Versioned[core.EpochRecord]{Value: core.EpochRecord{Epoch: 7, Timeline: 3}, Rev: 800},
-		Leader: core.Versioned[core.Leader]{
-			Value: core.Leader{
+		Identity: cluster.Versioned[cluster.Identity]{Value: cluster.Identity{SystemID: 7345678901234567890}, Rev: 10},
+		Config:   cluster.Versioned[cluster.Config]{Rev: 11},
+		Epoch:    cluster.Versioned[cluster.EpochRecord]{Value: cluster.EpochRecord{Epoch: 7, Timeline: 3}, Rev: 800},
+		Leader: cluster.Versioned[cluster.Leader]{
+			Value: cluster.Leader{
 				Holder:   "mdw",
 				Token:    "t",
 				Epoch:    7,
@@ -224,14 +225,14 @@ func View() *core.View {
 				Timeline: 3,
 			}, Rev: 899,
 		},
-		Members: []core.Versioned[core.Member]{
-			{Value: member("mdw", "10.0.0.1", core.RolePrimary, 0x3000148), Rev: 890},
-			{Value: member("standby", "10.0.0.2", core.RoleStandby, 0x3000148), Rev: 891},
+		Members: []cluster.Versioned[cluster.Member]{
+			{Value: member("mdw", "10.0.0.1", cluster.RolePrimary, 0x3000148), Rev: 890},
+			{Value: member("standby", "10.0.0.2", cluster.RoleStandby, 0x3000148), Rev: 891},
 			{Value: laggingMember(), Rev: 892},
 		},
-		History: []core.Versioned[core.History]{
+		History: []cluster.Versioned[cluster.History]{
 			{
-				Value: core.History{
+				Value: cluster.History{
 					Epoch:    1,
 					Leader:   "mdw",
 					Timeline: 1,
@@ -243,7 +244,7 @@ func View() *core.View {
 				Rev: 20,
 			},
 			{
-				Value: core.History{
+				Value: cluster.History{
 					Epoch:     6,
 					Leader:    "standby",
 					Timeline:  2,
@@ -256,7 +257,7 @@ func View() *core.View {
 				Rev: 700,
 			},
 			{
-				Value: core.History{
+				Value: cluster.History{
 					Epoch:     7,
 					Leader:    "mdw",
 					Timeline:  3,
@@ -272,16 +273,16 @@ func View() *core.View {
 	}
 }
 
-func member(name, host string, role core.Role, replayed core.LSN) core.Member {
-	return core.Member{
+func member(name, host string, role cluster.Role, replayed cluster.LSN) cluster.Member {
+	return cluster.Member{
 		Name: name, API: host + ":8008", Host: host, Port: 5432, Version: "0.1.0", Beat: 5,
-		Status: core.StatusRunning, Role: role, SystemID: 7345678901234567890, ServerVersion: 170002, Timeline: 3,
-		LSN: 0x3000148, Replayed: replayed, WalEpoch: 7, Streaming: role == core.RoleStandby, Priority: 1,
+		Status: cluster.StatusRunning, Role: role, SystemID: 7345678901234567890, ServerVersion: 170002, Timeline: 3,
+		LSN: 0x3000148, Replayed: replayed, WalEpoch: 7, Streaming: role == cluster.RoleStandby, Priority: 1,
 	}
 }
 
-func laggingMember() core.Member {
-	m := member("standby1", "10.0.0.3", core.RoleStandby, 0x2000000)
+func laggingMember() cluster.Member {
+	m := member("standby1", "10.0.0.3", cluster.RoleStandby, 0x2000000)
 	m.NoFailover, m.Priority = true, 0
 	m.Tags = map[string]string{"nofailover": "true", "zone": "b"}
 	m.PendingRestart = []string{"max_connections"}

@@ -5,6 +5,7 @@ package apitest
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
@@ -45,7 +46,7 @@ const noPrimary, commitsWait, noStandby, noRoute = "PgvigilNoPrimary", "PgvigilC
 
 type snap = status.Snapshot
 
-func record(s *snap, name string) *core.Member {
+func record(s *snap, name string) *cluster.Member {
 	for i := range s.View.Members {
 		if m := &s.View.Members[i].Value; m.Name == name {
 			return m
@@ -54,7 +55,7 @@ func record(s *snap, name string) *core.Member {
 	return nil
 }
 
-func asynchronous(s *snap) { s.View.Cohort.Value = core.Cohort{Epoch: 7} }
+func asynchronous(s *snap) { s.View.Cohort.Value = cluster.Cohort{Epoch: 7} }
 
 // askStandby makes standby the member that answers.
 func askStandby(s *snap) { s.Name, s.Hold, s.Postgres = "standby", core.Hold{}, Standby().Postgres }
@@ -66,8 +67,8 @@ func loseStandby(s *snap) {
 
 func stopStandbys(s *snap) {
 	s.Postgres.Senders = nil
-	for _, m := range []*core.Member{record(s, "standby"), record(s, "standby1")} {
-		m.Status, m.Streaming = core.StatusStopped, false
+	for _, m := range []*cluster.Member{record(s, "standby"), record(s, "standby1")} {
+		m.Status, m.Streaming = cluster.StatusStopped, false
 	}
 }
 
@@ -92,7 +93,7 @@ func routerOn(s *snap, router string, passing ...string) {
 	for i := range s.View.Members {
 		m := &s.View.Members[i].Value
 		passes := slices.Contains(passing, m.Name)
-		m.Routers = append(m.Routers, core.RouterReport{Name: router, Blocked: !passes, Passing: passes})
+		m.Routers = append(m.Routers, cluster.RouterReport{Name: router, Blocked: !passes, Passing: passes})
 	}
 }
 
@@ -141,7 +142,7 @@ func degradedStates() []State {
 			Says: "an election needs 2 ballots, and only standby can vote",
 		},
 		{
-			Name: "no standby is in the cohort", Change: func(s *snap) { s.View.Cohort.Value = core.Cohort{Epoch: 7, Members: []string{"mdw"}} },
+			Name: "no standby is in the cohort", Change: func(s *snap) { s.View.Cohort.Value = cluster.Cohort{Epoch: 7, Members: []string{"mdw"}} },
 			Codes: codes(health.NoReplacement), Says: "standby does not confirm commits", Pages: []string{noStandby},
 		},
 		{
@@ -161,7 +162,7 @@ func degradedStates() []State {
 			Name: "a standby is being copied",
 			Change: func(s *snap) {
 				asynchronous(s)
-				record(s, "standby").Status, record(s, "standby").Job = core.StatusAbsent, "clone"
+				record(s, "standby").Status, record(s, "standby").Job = cluster.StatusAbsent, "clone"
 			},
 			Codes: codes(health.MemberBusy), Says: "(clone)",
 		},
@@ -172,7 +173,7 @@ func degradedStates() []State {
 		{
 			Name: "a standby cannot serve, but votes", Recent: true,
 			Change: func(s *snap) {
-				record(s, "standby").CannotServe = core.Defect{Cause: "login", Detail: "a new login fails"}
+				record(s, "standby").CannotServe = cluster.Defect{Cause: "login", Detail: "a new login fails"}
 			},
 			Codes: codes(health.MemberCannotServe), Says: "standby cannot serve: a new login fails",
 		},
@@ -202,7 +203,7 @@ func degradedStates() []State {
 		{
 			Name: "a router of another host fails", Recent: true,
 			Change: func(s *snap) {
-				record(s, "standby").Routers = []core.RouterReport{{Name: "haproxy", Problem: "no socket"}}
+				record(s, "standby").Routers = []cluster.RouterReport{{Name: "haproxy", Problem: "no socket"}}
 			},
 			Codes: codes(health.PluginFails), Says: "plugin haproxy does not work for standby: no socket",
 		},
@@ -251,11 +252,11 @@ func criticalStates() []State {
 		},
 		{
 			Name:   "the primary is stopped",
-			Change: func(s *snap) { askStandby(s); record(s, "mdw").Status = core.StatusStopped },
+			Change: func(s *snap) { askStandby(s); record(s, "mdw").Status = cluster.StatusStopped },
 			Codes:  codes(health.PrimaryDown), Says: "PostgreSQL of mdw is stopped", Pages: []string{noPrimary},
 		},
 		{
-			Name: "the leader is not promoted", Change: func(s *snap) { s.Postgres.Role = core.RoleStandby },
+			Name: "the leader is not promoted", Change: func(s *snap) { s.Postgres.Role = cluster.RoleStandby },
 			Codes: codes(health.PrimaryDown), Says: "not open for writes", Pages: []string{noPrimary},
 		},
 		{
@@ -266,7 +267,7 @@ func criticalStates() []State {
 			Name: "the primary refuses logins", Recent: true,
 			Change: func(s *snap) {
 				askStandby(s)
-				record(s, "mdw").CannotServe = core.Defect{Cause: "login", Detail: "a new login fails"}
+				record(s, "mdw").CannotServe = cluster.Defect{Cause: "login", Detail: "a new login fails"}
 				record(s, "mdw").Warnings = []string{"cannot serve: a new login fails"}
 			},
 			Codes: codes(health.PrimaryCannotServe), Says: "mdw cannot serve: a new login fails", Pages: []string{noPrimary},

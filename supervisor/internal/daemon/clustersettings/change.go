@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -20,24 +20,24 @@ import (
 const maxRevisionBytes = 8 << 10
 
 // Change implements status.SettingsKeeper.
-func (k *Keeper) Change(ctx context.Context, c status.SettingsChange) (core.SettingsRevision, error) {
+func (k *Keeper) Change(ctx context.Context, c status.SettingsChange) (cluster.SettingsRevision, error) {
 	s := k.snapshot.Load()
 	if s == nil || s.View == nil {
-		return core.SettingsRevision{}, errors.New("the DCS has not been read yet")
+		return cluster.SettingsRevision{}, errors.New("the DCS has not been read yet")
 	}
 	record := s.View.Settings
 	if reason := whyNotNow(s, k.knownSettings(), c); reason != "" {
-		return core.SettingsRevision{}, &core.Refusal{Reason: reason}
+		return cluster.SettingsRevision{}, &cluster.Refusal{Reason: reason}
 	}
 	r := nextRevision(record.Value, c)
 	overridden := overriddenEverywhere(s, r)
 	switch {
 	case r.Size() > maxRevisionBytes:
-		return r, &core.Refusal{Reason: fmt.Sprintf("the parameters need more than %d bytes", maxRevisionBytes)}
+		return r, &cluster.Refusal{Reason: fmt.Sprintf("the parameters need more than %d bytes", maxRevisionBytes)}
 	case maps.Equal(r.Parameters, record.Value.InForce().Parameters):
 		return record.Value.InForce(), nil
 	case len(overridden) > 0:
-		return r, &core.Refusal{Reason: fmt.Sprintf("the change would have no effect: the configuration file of every live member "+
+		return r, &cluster.Refusal{Reason: fmt.Sprintf("the change would have no effect: the configuration file of every live member "+
 			"sets %s in postgres.parameters, and a value there wins. On each host, remove the value or move it to "+
 			"postgres.default_parameters, and reload pgvigil", strings.Join(overridden, ", "))}
 	case c.DryRun:
@@ -47,7 +47,7 @@ func (k *Keeper) Change(ctx context.Context, c status.SettingsChange) (core.Sett
 }
 
 // whyNotNow returns why no change is possible now. It is empty if a change is possible.
-func whyNotNow(s *status.Snapshot, known core.ClusterSettings, c status.SettingsChange) string {
+func whyNotNow(s *status.Snapshot, known cluster.ClusterSettings, c status.SettingsChange) string {
 	settings := s.View.Settings.Value
 	pending, inForce := settings.Pending(), settings.InForce().Number
 	switch {
@@ -64,7 +64,7 @@ func whyNotNow(s *status.Snapshot, known core.ClusterSettings, c status.Settings
 }
 
 // nextRevision returns the revision that a change asks for.
-func nextRevision(settings core.ClusterSettings, c status.SettingsChange) core.SettingsRevision {
+func nextRevision(settings cluster.ClusterSettings, c status.SettingsChange) cluster.SettingsRevision {
 	parameters := map[string]string{}
 	if !c.Replace {
 		maps.Copy(parameters, settings.InForce().Parameters)
@@ -77,8 +77,8 @@ func nextRevision(settings core.ClusterSettings, c status.SettingsChange) core.S
 			parameters[name] = *value
 		}
 	}
-	return core.SettingsRevision{
-		Number: settings.LastNumber() + 1, ID: rand.Text(), Parameters: parameters, State: core.Pending,
+	return cluster.SettingsRevision{
+		Number: settings.LastNumber() + 1, ID: rand.Text(), Parameters: parameters, State: cluster.Pending,
 		By: c.By, Reason: c.Reason, At: time.Now().UnixNano(),
 	}
 }
@@ -86,7 +86,7 @@ func nextRevision(settings core.ClusterSettings, c status.SettingsChange) core.S
 // overriddenEverywhere returns the parameters that a revision changes, if the files of every live
 // member set all of them. Otherwise it returns nil. It also returns nil if the revision removes a
 // parameter, because operators must be able to remove a value that has no effect.
-func overriddenEverywhere(s *status.Snapshot, r core.SettingsRevision) []string {
+func overriddenEverywhere(s *status.Snapshot, r cluster.SettingsRevision) []string {
 	changed := maps.Clone(r.Parameters)
 	for name, before := range s.View.Settings.Value.InForce().Parameters {
 		value, kept := r.Parameters[name]
@@ -111,10 +111,10 @@ func overriddenEverywhere(s *status.Snapshot, r core.SettingsRevision) []string 
 }
 
 // tryOut returns a refusal if PostgreSQL of this host refuses a revision. It changes nothing.
-func (k *Keeper) tryOut(ctx context.Context, r core.SettingsRevision) error {
+func (k *Keeper) tryOut(ctx context.Context, r cluster.SettingsRevision) error {
 	refused, err := k.plugin.Check(ctx, r.Parameters)
 	if err == nil && len(refused) > 0 {
-		err = &core.Refusal{Reason: joinReasons(refused)}
+		err = &cluster.Refusal{Reason: joinReasons(refused)}
 	}
 	return err
 }

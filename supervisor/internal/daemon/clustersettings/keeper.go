@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -39,7 +39,7 @@ type Plugin interface {
 type Loop interface {
 	// WriteSettings replaces the record in the DCS if it still has the given revision. If somebody
 	// else has changed the record, the error is a *core.Refusal.
-	WriteSettings(ctx context.Context, rev core.Revision, s core.ClusterSettings) error
+	WriteSettings(ctx context.Context, rev cluster.Revision, s cluster.ClusterSettings) error
 	// Wake makes the loop publish what Keeper.Published returns.
 	Wake()
 }
@@ -59,11 +59,11 @@ type Keeper struct {
 	changed  chan struct{}
 	// awaited is the revision that this leader waits for, and awaitedSince is the beginning.
 	awaited      string
-	awaitedSince core.Instant
+	awaitedSince cluster.Instant
 
 	mu        sync.Mutex
 	memory    memory
-	published core.MemberSettings
+	published cluster.MemberSettings
 	// warning says which parameters of the revision in force this host cannot use. It may be empty.
 	warning string
 	// files contains a hash of each setting in this host's configuration files that should be the
@@ -95,7 +95,7 @@ func (k *Keeper) Parameters() map[string]string {
 }
 
 // Published returns what the record of this member says. It does not block.
-func (k *Keeper) Published() core.MemberSettings {
+func (k *Keeper) Published() cluster.MemberSettings {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.published
@@ -185,14 +185,14 @@ func (k *Keeper) takeTurn(ctx context.Context, s *status.Snapshot) error {
 // withoutRefusal returns nil for a refusal: somebody else has changed the record, and the next
 // snapshot shows the change.
 func withoutRefusal(err error) error {
-	if errors.As(err, new(*core.Refusal)) {
+	if errors.As(err, new(*cluster.Refusal)) {
 		return nil
 	}
 	return err
 }
 
 // publish changes what the record of this member says.
-func (k *Keeper) publish(change func(*core.MemberSettings)) {
+func (k *Keeper) publish(change func(*cluster.MemberSettings)) {
 	k.mu.Lock()
 	change(&k.published)
 	k.mu.Unlock()

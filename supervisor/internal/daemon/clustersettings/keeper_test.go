@@ -14,24 +14,25 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
-// cluster is a DCS with the members that use it.
-type cluster struct {
+// testCluster is a DCS with the members that use it.
+type testCluster struct {
 	*testing.T
-	record   core.Versioned[core.ClusterSettings]
+	record   cluster.Versioned[cluster.ClusterSettings]
 	systemID uint64
 	members  []*member
 	leader   *member
-	now      core.Instant
+	now      cluster.Instant
 }
 
 // member is a Keeper with its PostgreSQL. It implements Plugin and Loop.
 type member struct {
 	*Keeper
-	cluster *cluster
+	cluster *testCluster
 	name    string
 	away    bool
 	// refuses are the values that PostgreSQL of this member refuses.
@@ -40,8 +41,8 @@ type member struct {
 	uses map[string]string
 }
 
-func newCluster(t *testing.T, names ...string) *cluster {
-	c := &cluster{T: t, systemID: 1, now: 1}
+func newCluster(t *testing.T, names ...string) *testCluster {
+	c := &testCluster{T: t, systemID: 1, now: 1}
 	for _, name := range names {
 		m := &member{cluster: c, name: name}
 		m.start(filepath.Join(t.TempDir(), "settings.json"))
@@ -73,35 +74,35 @@ func (m *member) Use(context.Context) error {
 	return nil
 }
 
-func (m *member) WriteSettings(_ context.Context, rev core.Revision, s core.ClusterSettings) error {
+func (m *member) WriteSettings(_ context.Context, rev cluster.Revision, s cluster.ClusterSettings) error {
 	if rev != m.cluster.record.Rev {
-		return &core.Refusal{Reason: "conflict"}
+		return &cluster.Refusal{Reason: "conflict"}
 	}
-	m.cluster.record = core.Versioned[core.ClusterSettings]{Rev: rev + 1, Value: s}
+	m.cluster.record = cluster.Versioned[cluster.ClusterSettings]{Rev: rev + 1, Value: s}
 	return nil
 }
 
 func (*member) Wake() {}
 
-func (c *cluster) snapshot(m *member) *status.Snapshot {
-	s := &status.Snapshot{At: c.now, LeaderLive: c.leader != nil, View: &core.View{Settings: c.record}}
+func (c *testCluster) snapshot(m *member) *status.Snapshot {
+	s := &status.Snapshot{At: c.now, LeaderLive: c.leader != nil, View: &cluster.View{Settings: c.record}}
 	s.View.Identity.Value.SystemID = c.systemID
 	for _, other := range c.members {
-		record := core.Member{Name: other.name, Settings: other.Published()}
-		s.View.Members = append(s.View.Members, core.Versioned[core.Member]{Value: record})
+		record := cluster.Member{Name: other.name, Settings: other.Published()}
+		s.View.Members = append(s.View.Members, cluster.Versioned[cluster.Member]{Value: record})
 		if other.away {
 			s.Stale = append(s.Stale, other.name)
 		}
 	}
 	if m == c.leader {
-		s.Hold = core.Hold{Epoch: 1, Deadline: c.now.Add(core.Second)}
-		s.Postgres = &core.Postgres{Role: core.RolePrimary}
+		s.Hold = core.Hold{Epoch: 1, Deadline: c.now.Add(cluster.Second)}
+		s.Postgres = &core.Postgres{Role: cluster.RolePrimary}
 	}
 	return s
 }
 
 // settle gives every living member some turns.
-func (c *cluster) settle() {
+func (c *testCluster) settle() {
 	c.Helper()
 	for range 5 {
 		for _, m := range c.members {
@@ -117,12 +118,12 @@ func (c *cluster) settle() {
 }
 
 // set asks a member for a change.
-func (c *cluster) set(m *member, name, value string) (core.SettingsRevision, error) {
+func (c *testCluster) set(m *member, name, value string) (cluster.SettingsRevision, error) {
 	m.OnTick(c.snapshot(m))
 	return m.Change(c.Context(), status.SettingsChange{Parameters: map[string]*string{name: &value}})
 }
 
-func (c *cluster) mustSet(m *member, name, value string) {
+func (c *testCluster) mustSet(m *member, name, value string) {
 	c.Helper()
 	if _, err := c.set(m, name, value); err != nil {
 		c.Fatal(err)
@@ -130,7 +131,7 @@ func (c *cluster) mustSet(m *member, name, value string) {
 }
 
 // expectUse fails the test if PostgreSQL of a member uses other parameters.
-func (c *cluster) expectUse(want map[string]string, members ...*member) {
+func (c *testCluster) expectUse(want map[string]string, members ...*member) {
 	c.Helper()
 	for _, m := range members {
 		if diff := cmp.Diff(want, m.uses); diff != "" {
@@ -140,11 +141,11 @@ func (c *cluster) expectUse(want map[string]string, members ...*member) {
 }
 
 // newest returns the newest revision.
-func (c *cluster) newest() core.SettingsRevision {
+func (c *testCluster) newest() cluster.SettingsRevision {
 	return c.record.Value.Revisions[len(c.record.Value.Revisions)-1]
 }
 
-func isRefusal(err error) bool { return errors.As(err, new(*core.Refusal)) }
+func isRefusal(err error) bool { return errors.As(err, new(*cluster.Refusal)) }
 
 // Ensure a revision is in force only after every living member has accepted it, and one change
 // waits for the other.
@@ -164,7 +165,7 @@ func TestMembersCheckRevision(t *testing.T) {
 	c.mustSet(c.members[1], "work_mem", "17MB")
 	c.settle()
 	c.expectUse(accepted, c.members...)
-	if r := c.newest(); r.State != core.Failed || r.Result != "c: work_mem cannot be 17MB." {
+	if r := c.newest(); r.State != cluster.Failed || r.Result != "c: work_mem cannot be 17MB." {
 		t.Errorf("the revision ended as %s: %s", r.State, r.Result)
 	}
 	if n := c.record.Value.InForce().Number; n != 1 {
@@ -247,12 +248,12 @@ func TestLeaderChangesDuringCheck(t *testing.T) {
 	}
 	turn()
 	turn()
-	if r := c.newest(); r.State != core.Pending {
+	if r := c.newest(); r.State != cluster.Pending {
 		t.Fatalf("the revision is %s before %s has answered", r.State, silent.name)
 	}
 	c.now = c.now.Add(checkLimit)
 	turn()
-	if r := c.newest(); r.State != core.Failed || !strings.Contains(r.Result, "from a") {
+	if r := c.newest(); r.State != cluster.Failed || !strings.Contains(r.Result, "from a") {
 		t.Errorf("the revision ended as %s: %s", r.State, r.Result)
 	}
 }
@@ -265,7 +266,7 @@ func TestSettingsSurvive(t *testing.T) {
 	c.mustSet(c.leader, "work_mem", "8MB")
 	c.settle()
 	before := c.record.Value
-	c.record = core.Versioned[core.ClusterSettings]{Rev: 100}
+	c.record = cluster.Versioned[cluster.ClusterSettings]{Rev: 100}
 	c.settle()
 	if diff := cmp.Diff(before, c.record.Value); diff != "" {
 		t.Errorf("the DCS has other settings than before:\n%s", diff)
@@ -273,7 +274,7 @@ func TestSettingsSurvive(t *testing.T) {
 	c.leader.start(c.leader.path)
 	c.expectUse(map[string]string{"work_mem": "8MB"}, c.leader)
 
-	c.systemID, c.record = 2, core.Versioned[core.ClusterSettings]{Rev: 200}
+	c.systemID, c.record = 2, cluster.Versioned[cluster.ClusterSettings]{Rev: 200}
 	c.settle()
 	c.expectUse(nil, c.members...)
 	if len(c.record.Value.Revisions) > 0 {

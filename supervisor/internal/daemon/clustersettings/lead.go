@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // checkLimit is how long the members may take to check a revision.
-const checkLimit = 30 * core.Second
+const checkLimit = 30 * cluster.Second
 
 // lead does what only the leader does: it ends the pending revision, and it publishes which
 // settings its configuration files have.
@@ -46,7 +46,7 @@ func (k *Keeper) lead(ctx context.Context, s *status.Snapshot) error {
 // judgeRevision returns how a pending revision ends. It returns false while members are still
 // checking. The members whose supervisors are dead do not count: they check the revision when they
 // are back. The argument waited is how long the leader has waited for the members.
-func judgeRevision(s *status.Snapshot, r core.SettingsRevision, waited core.Span) (core.SettingsRevision, bool) {
+func judgeRevision(s *status.Snapshot, r cluster.SettingsRevision, waited cluster.Span) (cluster.SettingsRevision, bool) {
 	var refusals, missing []string
 	for _, m := range s.View.Members {
 		m := m.Value
@@ -60,11 +60,11 @@ func judgeRevision(s *status.Snapshot, r core.SettingsRevision, waited core.Span
 	}
 	switch {
 	case len(refusals) > 0:
-		r.State, r.Result = core.Failed, strings.Join(refusals, " ")
+		r.State, r.Result = cluster.Failed, strings.Join(refusals, " ")
 	case len(missing) == 0:
-		r.State = core.Done
+		r.State = cluster.Done
 	case waited >= checkLimit:
-		r.State = core.Failed
+		r.State = cluster.Failed
 		r.Result = fmt.Sprintf("no answer within 30 s from %s", strings.Join(missing, ", "))
 	default:
 		return r, false
@@ -73,7 +73,7 @@ func judgeRevision(s *status.Snapshot, r core.SettingsRevision, waited core.Span
 }
 
 // hasSay reports whether a member is alive, and has no data of another cluster.
-func hasSay(s *status.Snapshot, m core.Member) bool {
+func hasSay(s *status.Snapshot, m cluster.Member) bool {
 	foreign := m.SystemID != 0 && m.SystemID != s.View.Identity.Value.SystemID
 	return !foreign && !slices.Contains(s.Stale, m.Name)
 }
@@ -83,7 +83,7 @@ const parameterPrefix = "postgres.parameters."
 
 // compareFiles publishes which settings in the files of this host differ from those of the leader,
 // which parameters the files set, and which of these are also set for the whole cluster.
-func (k *Keeper) compareFiles(settings core.ClusterSettings, leads bool) {
+func (k *Keeper) compareFiles(settings cluster.ClusterSettings, leads bool) {
 	k.mu.Lock()
 	files, before := k.files, k.published
 	k.mu.Unlock()
@@ -102,7 +102,7 @@ func (k *Keeper) compareFiles(settings core.ClusterSettings, leads bool) {
 		differing = differingNames(files, settings.Files)
 	}
 	if !slices.Equal(inFiles, before.InFiles) || !slices.Equal(own, before.Own) || !slices.Equal(differing, before.Differing) {
-		k.publish(func(p *core.MemberSettings) { p.InFiles, p.Own, p.Differing = inFiles, own, differing })
+		k.publish(func(p *cluster.MemberSettings) { p.InFiles, p.Own, p.Differing = inFiles, own, differing })
 	}
 }
 

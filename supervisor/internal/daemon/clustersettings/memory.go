@@ -11,7 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/atomicfile"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/stored"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // memory is what a member keeps on its own disk.
@@ -19,13 +19,13 @@ type memory struct {
 	// SystemID is the database system of the cluster to which the settings belong.
 	SystemID uint64 `json:"system_identifier,string"`
 	// Settings are the last ones that the DCS had.
-	Settings core.ClusterSettings `json:"settings"`
+	Settings cluster.ClusterSettings `json:"settings"`
 	// InUse is the revision that this host uses. If the host cannot use some of its parameters, InUse
 	// has the former values of these parameters.
-	InUse core.SettingsRevision `json:"in_use"`
+	InUse cluster.SettingsRevision `json:"in_use"`
 
 	// rev is the revision of the record in the DCS that Settings came from.
-	rev core.Revision
+	rev cluster.Revision
 }
 
 // loadMemory reads the file. If the file is damaged, the member learns the settings from the DCS.
@@ -56,14 +56,14 @@ func (k *Keeper) save() error {
 	return nil
 }
 
-func (k *Keeper) knownSettings() core.ClusterSettings {
+func (k *Keeper) knownSettings() cluster.ClusterSettings {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.memory.Settings
 }
 
 // remember stores the settings of the DCS if they have changed.
-func (k *Keeper) remember(record core.Versioned[core.ClusterSettings]) error {
+func (k *Keeper) remember(record cluster.Versioned[cluster.ClusterSettings]) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if record.Rev == k.memory.rev {

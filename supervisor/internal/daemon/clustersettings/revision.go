@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // checkRevision checks a pending revision with the PostgreSQL of this host, and publishes the
 // result.
-func (k *Keeper) checkRevision(ctx context.Context, r core.SettingsRevision) {
+func (k *Keeper) checkRevision(ctx context.Context, r cluster.SettingsRevision) {
 	if r.ID == "" || r.ID == k.Published().Checked {
 		return
 	}
@@ -23,7 +23,7 @@ func (k *Keeper) checkRevision(ctx context.Context, r core.SettingsRevision) {
 	if err != nil {
 		why = fmt.Sprintf("the parameters could not be checked: %v.", err)
 	}
-	k.publish(func(p *core.MemberSettings) { p.Checked, p.Refused = r.ID, why })
+	k.publish(func(p *cluster.MemberSettings) { p.Checked, p.Refused = r.ID, why })
 }
 
 // joinReasons returns the reasons in the order of the parameters.
@@ -36,7 +36,7 @@ func joinReasons(refused map[string]string) string {
 }
 
 // useRevision makes PostgreSQL of this host use the revision in force.
-func (k *Keeper) useRevision(ctx context.Context, r core.SettingsRevision) error {
+func (k *Keeper) useRevision(ctx context.Context, r cluster.SettingsRevision) error {
 	k.mu.Lock()
 	known, unused := k.tried == r.ID, k.unused
 	k.mu.Unlock()
@@ -59,7 +59,7 @@ func (k *Keeper) useRevision(ctx context.Context, r core.SettingsRevision) error
 		k.log.Info("settings for the whole cluster in use", "revision", r.Number)
 	}
 	if k.Published().Revision != r.Number {
-		k.publish(func(p *core.MemberSettings) { p.Revision = r.Number })
+		k.publish(func(p *cluster.MemberSettings) { p.Revision = r.Number })
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func (k *Keeper) useRevision(ctx context.Context, r core.SettingsRevision) error
 // chooseParameters stores the parameters that this host should use. A parameter that the host
 // cannot use keeps its former value. The function reports whether the plugin must use other
 // parameters than before.
-func (k *Keeper) chooseParameters(r core.SettingsRevision, refused map[string]string) (changed bool, err error) {
+func (k *Keeper) chooseParameters(r cluster.SettingsRevision, refused map[string]string) (changed bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	before := k.memory.InUse

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 const (
@@ -58,7 +58,7 @@ func isSilence(err error) bool {
 
 // portsOf returns the ports of a member's supervisor and PostgreSQL. It looks names up beforehand,
 // because a slow answer of DNS must not count as silence of the host.
-func portsOf(ctx context.Context, m core.Member) []netip.AddrPort {
+func portsOf(ctx context.Context, m cluster.Member) []netip.AddrPort {
 	var out []netip.AddrPort
 	for _, target := range []string{m.API, net.JoinHostPort(m.Host, strconv.Itoa(int(m.Port)))} {
 		host, number, _ := net.SplitHostPort(target)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -21,9 +22,9 @@ import (
 const (
 	// answerLimit is the age of the last answered heartbeat at which a leader suspects a host: the
 	// member has missed a heartbeat.
-	answerLimit = 400 * core.Millisecond
+	answerLimit = 400 * cluster.Millisecond
 	// answerWindow is how long the heartbeats count. Afterwards the member's record shows the silence.
-	answerWindow = 15 * core.Second
+	answerWindow = 15 * cluster.Second
 	// recheckPause is the time between two checks of a host that lives while its supervisor is silent.
 	recheckPause = 500 * time.Millisecond
 	// callLimit is how long PostgreSQL may take to end the sessions.
@@ -40,7 +41,7 @@ type Postgres interface {
 type Sweeper struct {
 	postgres Postgres
 	log      *slog.Logger
-	suspects atomic.Pointer[[]core.Member]
+	suspects atomic.Pointer[[]cluster.Member]
 	changed  chan struct{}
 }
 
@@ -73,7 +74,7 @@ func (s *Sweeper) Run(ctx context.Context) {
 		}
 		suspects := *s.suspects.Load()
 		for name, cancel := range watched {
-			if !slices.ContainsFunc(suspects, func(m core.Member) bool { return m.Name == name }) {
+			if !slices.ContainsFunc(suspects, func(m cluster.Member) bool { return m.Name == name }) {
 				cancel()
 				delete(watched, name)
 			}
@@ -89,7 +90,7 @@ func (s *Sweeper) Run(ctx context.Context) {
 }
 
 // watch waits until the host of a silent member is lost, and then ends its sessions.
-func (s *Sweeper) watch(ctx context.Context, m core.Member) {
+func (s *Sweeper) watch(ctx context.Context, m cluster.Member) {
 	for {
 		ports := portsOf(ctx, m)
 		if len(ports) > 0 && !hostAnswers(ctx, ports) && s.sweep(ctx, m.Name, addressesOf(ports)) {
@@ -117,11 +118,11 @@ func (s *Sweeper) sweep(ctx context.Context, member string, clients []netip.Addr
 }
 
 // silentMembers returns the other members whose hosts may be lost, while PostgreSQL runs here.
-func silentMembers(s *status.Snapshot) []core.Member {
-	if s.View == nil || s.Postgres == nil || s.Postgres.Status != core.StatusRunning {
+func silentMembers(s *status.Snapshot) []cluster.Member {
+	if s.View == nil || s.Postgres == nil || s.Postgres.Status != cluster.StatusRunning {
 		return nil
 	}
-	var out []core.Member
+	var out []cluster.Member
 	for _, m := range s.View.Members {
 		if name := m.Value.Name; name != s.Name && (missesRecords(s, name) || missesHeartbeats(s, name)) {
 			out = append(out, m.Value)
@@ -143,7 +144,7 @@ func missesHeartbeats(s *status.Snapshot, name string) bool {
 	if !s.Leads() || len(s.Cohort().Members) == 0 {
 		return false
 	}
-	var heard core.Instant
+	var heard cluster.Instant
 	anybody := s.DCSSeen
 	for _, h := range s.Heard {
 		anybody = max(anybody, h.Answered)

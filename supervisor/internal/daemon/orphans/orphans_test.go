@@ -12,25 +12,26 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
-const now = core.Instant(100 * core.Second)
+const now = cluster.Instant(100 * cluster.Second)
 
-func ago(ms int) core.Instant { return now.Add(-core.Span(ms) * core.Millisecond) }
+func ago(ms int) cluster.Instant { return now.Add(-cluster.Span(ms) * cluster.Millisecond) }
 
 // leaderSnapshot returns the snapshot of the leader a, whose standbys b and c have answered so many
 // milliseconds ago.
 func leaderSnapshot(b, c int) *status.Snapshot {
-	v := &core.View{}
+	v := &cluster.View{}
 	for _, name := range []string{"a", "b", "c"} {
-		v.Members = append(v.Members, core.Versioned[core.Member]{Value: core.Member{Name: name}})
+		v.Members = append(v.Members, cluster.Versioned[cluster.Member]{Value: cluster.Member{Name: name}})
 	}
-	v.Cohort.Value = core.Cohort{Members: []string{"a", "b", "c"}, K: 1}
+	v.Cohort.Value = cluster.Cohort{Members: []string{"a", "b", "c"}, K: 1}
 	return &status.Snapshot{
-		Name: "a", At: now, TTL: 3 * core.Second, View: v, DCSSeen: ago(1000), Hold: core.Hold{Epoch: 1, Deadline: now.Add(core.Second)},
-		Postgres: &core.Postgres{Status: core.StatusRunning, Role: core.RolePrimary},
+		Name: "a", At: now, TTL: 3 * cluster.Second, View: v, DCSSeen: ago(1000), Hold: core.Hold{Epoch: 1, Deadline: now.Add(cluster.Second)},
+		Postgres: &core.Postgres{Status: cluster.StatusRunning, Role: cluster.RolePrimary},
 		Heard:    []core.Heard{{Name: "b", Answered: ago(b)}, {Name: "c", Answered: ago(c)}},
 	}
 }
@@ -48,9 +49,9 @@ func TestSilentMembers(t *testing.T) {
 		"the former leader":       {200, 0, func(s *status.Snapshot) { s.Heard[1] = core.Heard{Name: "c", At: ago(1100)} }, []string{"c"}},
 		"it has never answered":   {200, 0, func(s *status.Snapshot) { s.Heard = s.Heard[:1] }, nil},
 		"the DCS is down":         {200, 200, func(s *status.Snapshot) { s.DCSSeen, s.Stale = ago(3000), []string{"b", "c"} }, nil},
-		"no heartbeats are sent":  {200, 9000, func(s *status.Snapshot) { s.View.Cohort.Value = core.Cohort{} }, nil},
+		"no heartbeats are sent":  {200, 9000, func(s *status.Snapshot) { s.View.Cohort.Value = cluster.Cohort{} }, nil},
 		"a standby, by a record":  {9000, 200, func(s *status.Snapshot) { s.Hold, s.Stale = core.Hold{}, []string{"a", "c"} }, []string{"c"}},
-		"PostgreSQL does not run": {200, 400, func(s *status.Snapshot) { s.Postgres.Status = core.StatusCrashed }, nil},
+		"PostgreSQL does not run": {200, 400, func(s *status.Snapshot) { s.Postgres.Status = cluster.StatusCrashed }, nil},
 	} {
 		s := leaderSnapshot(c.b, c.c)
 		if c.change != nil {
@@ -67,8 +68,8 @@ func TestSilentMembers(t *testing.T) {
 }
 
 // memberAt returns a member whose supervisor and PostgreSQL have the same address.
-func memberAt(at netip.AddrPort) core.Member {
-	return core.Member{Name: "c", API: at.String(), Host: at.Addr().String(), Port: at.Port()}
+func memberAt(at netip.AddrPort) cluster.Member {
+	return cluster.Member{Name: "c", API: at.String(), Host: at.Addr().String(), Port: at.Port()}
 }
 
 // silentPort returns an address that answers no attempt to connect, because its queue is full.

@@ -4,7 +4,10 @@
 // values, and the results of reads and writes.
 package dcsdata
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+)
 
 // KeyValue is a key with its value. The key is a complete path.
 type KeyValue struct {
@@ -12,12 +15,12 @@ type KeyValue struct {
 	// Value is the content of the key. In a commit, a key without a value is removed.
 	Value []byte
 	// Rev is the revision that wrote the key last. A commit ignores it.
-	Rev core.Revision
+	Rev cluster.Revision
 }
 
 // ReadResult contains the keys under a prefix as of one revision.
 type ReadResult struct {
-	Revision core.Revision
+	Revision cluster.Revision
 	// Keys are sorted in ascending order.
 	Keys []KeyValue
 }
@@ -25,7 +28,7 @@ type ReadResult struct {
 // Change is one change of the store under the watched prefix. A change without keys only shows that
 // the watch still works.
 type Change struct {
-	Revision core.Revision
+	Revision cluster.Revision
 	Keys     []ChangedKey
 }
 
@@ -44,7 +47,7 @@ type CommitResult struct {
 	// false, the commit never reached the store.
 	Conflict bool
 	// Revision is the revision of the commit. It is set when the outcome is done.
-	Revision core.Revision
+	Revision cluster.Revision
 	// Current contains the compared keys that exist. It is set after a conflict.
 	Current []KeyValue
 	// Message is a text for people. It is set when the outcome is refused or unknown.

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 const (
@@ -52,12 +52,12 @@ func avoidPrimaryHost(ctx context.Context, server *etcdserver.EtcdServer, c Conf
 // hasPrimary reports whether this host's supervisor leads, and is not about to hand over. The seal of
 // the record is not checked, because a forged record could only move etcd's leader.
 func hasPrimary(ctx context.Context, server *etcdserver.EtcdServer, c Config) bool {
-	key := c.Namespace + "/" + c.Cluster + "/" + core.KeyLeader
+	key := c.Namespace + "/" + c.Cluster + "/" + cluster.KeyLeader
 	found, err := server.Range(ctx, &etcdserverpb.RangeRequest{Key: []byte(key), Serializable: true})
 	if err != nil || len(found.Kvs) == 0 {
 		return false
 	}
-	var leader core.Leader
+	var leader cluster.Leader
 	return json.Unmarshal(found.Kvs[0].Value, &leader) == nil &&
 		leader.Holder == c.Supervisor && !leader.Released && leader.Handover == ""
 }

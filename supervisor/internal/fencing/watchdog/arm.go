@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 var (
@@ -20,7 +20,7 @@ var (
 // armDevice starts the device with the configured timeout and feeds it. A device that does not
 // accept the timeout is stopped. If it cannot be stopped, it is fed from then on, but does not
 // count as usable.
-func (d *driver) armDevice(until core.Instant) {
+func (d *driver) armDevice(until cluster.Instant) {
 	d.writeRecord()
 	if d.file == nil {
 		f, err := d.Kernel.Open(d.Device)

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -18,7 +19,7 @@ type driver struct {
 	// device cannot be used now.
 	excluded, problem string
 	// failedAt is when the device could not be armed. For a while it is not tried again.
-	failedAt core.Instant
+	failedAt cluster.Instant
 	// warning is what an operator should know about a device that is used.
 	warning string
 
@@ -37,24 +38,24 @@ type driver struct {
 	// timeout is the timeout that the device uses. resetsAt is when the device resets the host
 	// unless it is fed; 0 if that is not known.
 	timeout  time.Duration
-	resetsAt core.Instant
+	resetsAt cluster.Instant
 	// lastReset is the cause of the last restart of the host, as far as the device knows it.
 	lastReset string
 	// fed is the deadline for which the device was last fed. skippedDeadline is the last deadline
 	// for which the device was not fed because the renewal took too long. idleFedAt is when a
 	// device that cannot be stopped was last fed without a deadline.
-	fed, skippedDeadline, idleFedAt core.Instant
+	fed, skippedDeadline, idleFedAt cluster.Instant
 	// feedFailed says that the problem is about feeding. The next success ends the problem.
 	feedFailed bool
 }
 
 // retryAfter is the pause after a device could not be armed. Other members may lead in the
 // meantime.
-const retryAfter = 60 * core.Second
+const retryAfter = 60 * cluster.Second
 
 // idleFeedInterval is how often a device that cannot be stopped is fed while PostgreSQL is not
 // writable here.
-const idleFeedInterval = core.Second
+const idleFeedInterval = cluster.Second
 
 func (d *driver) isUsable() bool { return d.excluded == "" && d.problem == "" }
 
@@ -72,7 +73,7 @@ func (d *driver) statusMessage() string {
 
 // applyDeadline does what core.WatchdogUntil asks for. A later deadline than the last one arms or
 // feeds the device. The same deadline does nothing.
-func (d *driver) applyDeadline(until core.Instant) {
+func (d *driver) applyDeadline(until cluster.Instant) {
 	defer d.stopFormerDevice(until)
 	if core.IsWatchdogDeadline(until) {
 		d.fed = min(d.fed, until) // this leadership ends earlier; the next renewal must still count as later
@@ -95,8 +96,8 @@ func (d *driver) applyDeadline(until core.Instant) {
 }
 
 // resetsBefore reports whether a device that is fed now would reset the host before the deadline.
-func (d *driver) resetsBefore(timeout time.Duration, until core.Instant) bool {
-	return d.Now().Add(core.Span(timeout)) <= until
+func (d *driver) resetsBefore(timeout time.Duration, until cluster.Instant) bool {
+	return d.Now().Add(cluster.Span(timeout)) <= until
 }
 
 // nextTimeout returns the timeout that starts when the device is fed.
@@ -109,7 +110,7 @@ func (d *driver) nextTimeout() time.Duration {
 
 // skipFeeding records that the device is not fed for this deadline. If the device were fed now, it
 // would reset the host only after another member may lead.
-func (d *driver) skipFeeding(until core.Instant) {
+func (d *driver) skipFeeding(until cluster.Instant) {
 	if until == d.skippedDeadline {
 		return
 	}
@@ -119,7 +120,7 @@ func (d *driver) skipFeeding(until core.Instant) {
 }
 
 // feedUntil restarts the timeout of the device.
-func (d *driver) feedUntil(until core.Instant) {
+func (d *driver) feedUntil(until cluster.Instant) {
 	if d.sendKeepalive() {
 		d.fed = until
 	}
@@ -129,7 +130,7 @@ func (d *driver) feedUntil(until core.Instant) {
 // worked.
 func (d *driver) sendKeepalive() bool {
 	var err error
-	fires := d.Now().Add(core.Span(d.timeout))
+	fires := d.Now().Add(cluster.Span(d.timeout))
 	if d.options&unix.WDIOF_KEEPALIVEPING != 0 {
 		err = d.file.Keepalive()
 	} else {

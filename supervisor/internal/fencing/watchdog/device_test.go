@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -82,10 +83,10 @@ func TestFeedingNeedsRenewal(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		b := newBench(t, rapid.SampledFrom([]Mode{Automatic, Required}).Draw(rt, "mode"), nil)
 		b.startDriver()
-		var best core.Instant // the last deadline for which the device was fed, or an earlier one that was set since
+		var best cluster.Instant // the last deadline for which the device was fed, or an earlier one that was set since
 		for range rapid.IntRange(1, 40).Draw(rt, "ticks") {
-			b.now = b.now.Add(core.Span(rapid.IntRange(0, 10_000).Draw(rt, "ms")) * core.Millisecond)
-			until := rapid.SampledFrom([]core.Instant{
+			b.now = b.now.Add(cluster.Span(rapid.IntRange(0, 10_000).Draw(rt, "ms")) * cluster.Millisecond)
+			until := rapid.SampledFrom([]cluster.Instant{
 				core.StopWatchdog, core.StarveWatchdog, best, b.now.Add(20 * sec),
 				b.now.Add(28 * sec), b.now.Add(30 * sec),
 			}).Draw(rt, "until")

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // fakeKernel is a kernel with one watchdog device. It records the calls. Like the real watchdog
@@ -151,21 +151,21 @@ func (f *fakeFile) Close() error {
 type bench struct {
 	*driver
 	kernel *fakeKernel
-	now    core.Instant
+	now    cluster.Instant
 	log    bytes.Buffer
 }
 
-const sec = core.Second
+const sec = cluster.Second
 
 func newBench(t *testing.T, m Mode, change func(*fakeKernel)) *bench {
 	t.Helper()
-	b := &bench{kernel: newFakeKernel(), now: core.Instant(1000 * sec)}
+	b := &bench{kernel: newFakeKernel(), now: cluster.Instant(1000 * sec)}
 	if change != nil {
 		change(b.kernel)
 	}
 	b.driver = &driver{Config: Config{
 		Mode: m, Device: "/dev/watchdog", Timeout: 25 * time.Second, RenewEvery: 7500 * time.Millisecond,
-		Record: filepath.Join(t.TempDir(), "watchdog"), Now: func() core.Instant { return b.now },
+		Record: filepath.Join(t.TempDir(), "watchdog"), Now: func() cluster.Instant { return b.now },
 		Log: slog.New(slog.NewTextHandler(&b.log, nil)), Kernel: b.kernel,
 	}}
 	return b

@@ -5,6 +5,7 @@ package watchdog
 import (
 	"os"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -55,7 +56,7 @@ func (d *driver) openFormerDevice() {
 // needed. This is the case if PostgreSQL is not writable, if the new device is armed, or if the
 // leadership is in force and needs no watchdog. If PostgreSQL may be writable without a leadership,
 // the device is not stopped, so that it resets the host.
-func (d *driver) stopFormerDevice(until core.Instant) {
+func (d *driver) stopFormerDevice(until cluster.Instant) {
 	without := until > d.Now() && (d.Mode == Off || !d.isUsable())
 	if d.former != nil && (until == core.StopWatchdog || d.armed || without) {
 		d.former.stopDevice()

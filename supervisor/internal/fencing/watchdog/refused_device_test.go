@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -185,7 +186,7 @@ func TestAnswersOfLinux(t *testing.T) {
 		b := newBench(t, Required, nil)
 		b.Kernel, b.Device = Linux{}, path
 		b.startDriver()
-		b.applyDeadline(b.now.Add(core.Span(30) * sec))
+		b.applyDeadline(b.now.Add(cluster.Span(30) * sec))
 		b.is(t, false, false, part)
 	}
 }

@@ -5,7 +5,7 @@ package watchdog
 import (
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // recheckInterval is how often a device that is not armed is checked.
@@ -47,7 +47,7 @@ func (w *Watchdog) finishRequests() {
 	w.publishState()
 }
 
-func (w *Watchdog) applyDeadline(until core.Instant) {
+func (w *Watchdog) applyDeadline(until cluster.Instant) {
 	w.driver.applyDeadline(until)
 	w.armingSince.Store(0)
 }

@@ -5,7 +5,7 @@ package watchdog
 import (
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // times contains the settings that can change while the supervisor runs.
@@ -18,7 +18,7 @@ type times struct {
 // timeout ends before the present deadline. Like ReservedTimeout, Retime returns the timeout that
 // core.Policy must allow for. A device that does not accept the new timeout is stopped and not
 // used.
-func (w *Watchdog) Retime(timeout, renewEvery time.Duration) core.Span {
+func (w *Watchdog) Retime(timeout, renewEvery time.Duration) cluster.Span {
 	w.planned.Store(int64(timeout))
 	if w.noDevice {
 		return 0

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -108,18 +109,18 @@ func TestRetimedInTime(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		b := newBench(t, rapid.SampledFrom([]Mode{Automatic, Required}).Draw(rt, "mode"), nil)
 		b.startDriver()
-		var latest, fires core.Instant
+		var latest, fires cluster.Instant
 		for range rapid.IntRange(1, 40).Draw(rt, "steps") {
-			b.now = b.now.Add(core.Span(rapid.IntRange(0, 5_000).Draw(rt, "ms")) * core.Millisecond)
+			b.now = b.now.Add(cluster.Span(rapid.IntRange(0, 5_000).Draw(rt, "ms")) * cluster.Millisecond)
 			if rapid.Bool().Draw(rt, "retime") {
 				b.set(time.Duration(rapid.IntRange(1, 60).Draw(rt, "timeout")) * time.Second)
 				continue
 			}
-			until := b.now.Add(core.Span(rapid.IntRange(1, 70).Draw(rt, "left")) * sec)
+			until := b.now.Add(cluster.Span(rapid.IntRange(1, 70).Draw(rt, "left")) * sec)
 			latest = max(latest, until)
 			b.applyDeadline(until)
 			if calls := b.kernel.take(); calls != "" {
-				fires = b.now.Add(core.Span(b.kernel.timeout) * sec)
+				fires = b.now.Add(cluster.Span(b.kernel.timeout) * sec)
 			}
 			if b.kernel.running && fires > latest {
 				rt.Fatalf("fires at %d, past %d", fires, latest)

@@ -30,6 +30,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -59,7 +60,7 @@ type Config struct {
 	// Record is the path of a file that names the armed device. The file survives the process.
 	Record string
 	// Now reads CLOCK_BOOTTIME.
-	Now func() core.Instant
+	Now func() cluster.Instant
 	Log *slog.Logger
 	// Kernel is nil for the real one.
 	Kernel Kernel
@@ -73,7 +74,7 @@ type Watchdog struct {
 	driver driver
 	// noDevice says that there is no device.
 	noDevice  bool
-	deadlines chan core.Instant
+	deadlines chan cluster.Instant
 	newTimes  chan times
 	changed   chan struct{}
 	closing   chan struct{}
@@ -94,12 +95,12 @@ type publishedState struct {
 	usable, armed bool
 	message       string
 	timeout       time.Duration
-	resetsAt      core.Instant
+	resetsAt      cluster.Instant
 	lastReset     string
 }
 
 // armTimeout is how long arming a device may take before the device counts as not usable.
-const armTimeout = 5 * core.Second
+const armTimeout = 5 * cluster.Second
 
 // closeTimeout is how long Close waits for a driver.
 const closeTimeout = 3 * time.Second
@@ -110,7 +111,7 @@ func New(c Config) *Watchdog {
 		c.Kernel = Linux{}
 	}
 	w := &Watchdog{
-		Config: c, deadlines: make(chan core.Instant, 1), newTimes: make(chan times, 1),
+		Config: c, deadlines: make(chan cluster.Instant, 1), newTimes: make(chan times, 1),
 		changed: make(chan struct{}, 1),
 		closing: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -153,16 +154,16 @@ func (w *Watchdog) Close() {
 
 // ReservedTimeout returns the timeout that core.Policy must allow for, or 0 if no device is used.
 // Start and Retime determine it.
-func (w *Watchdog) ReservedTimeout() core.Span {
+func (w *Watchdog) ReservedTimeout() cluster.Span {
 	if w.Mode == Required || w.Mode == Automatic && w.published.Load().usable {
-		return core.Span(w.planned.Load())
+		return cluster.Span(w.planned.Load())
 	}
 	return 0
 }
 
 // SetDeadline sets the deadline that core.WatchdogUntil has calculated, and returns immediately.
 // Only one goroutine may call it.
-func (w *Watchdog) SetDeadline(until core.Instant) {
+func (w *Watchdog) SetDeadline(until cluster.Instant) {
 	if w.noDevice {
 		return
 	}
@@ -187,7 +188,7 @@ func (w *Watchdog) isUsable() bool { return w.published.Load().usable && !w.isSt
 
 // isStuck reports whether the driver has been arming the device for too long.
 func (w *Watchdog) isStuck() bool {
-	asked := core.Instant(w.armingSince.Load())
+	asked := cluster.Instant(w.armingSince.Load())
 	return asked != 0 && w.Now().Sub(asked) >= armTimeout
 }
 

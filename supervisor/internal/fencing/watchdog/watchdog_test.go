@@ -8,14 +8,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // started returns a watchdog with a fake kernel. The clock of its synctest bubble begins at one
 // hour.
-func started(m Mode, k *fakeKernel) (w *Watchdog, now func() core.Instant) {
+func started(m Mode, k *fakeKernel) (w *Watchdog, now func() cluster.Instant) {
 	start := time.Now()
-	now = func() core.Instant { return core.Instant(time.Hour + time.Since(start)) }
+	now = func() cluster.Instant { return cluster.Instant(time.Hour + time.Since(start)) }
 	w = New(Config{
 		Mode: m, Device: "/dev/watchdog", Timeout: 25 * time.Second, RenewEvery: 7500 * time.Millisecond,
 		Now: now, Log: slog.New(slog.DiscardHandler), Kernel: k,
@@ -48,17 +49,17 @@ func TestWatchdog(t *testing.T) {
 		w, now := started(Required, k)
 		check(t, "started", w, true, true, false)
 		<-w.Changed()
-		if w.ReservedTimeout() != 25*core.Second {
+		if w.ReservedTimeout() != 25*cluster.Second {
 			t.Errorf("reserve %s", w.ReservedTimeout())
 		}
-		w.SetDeadline(now().Add(30 * core.Second))
+		w.SetDeadline(now().Add(30 * cluster.Second))
 		<-w.Changed()
 		check(t, "elected", w, true, false, true)
 		<-time.After(time.Second)
 		fed := now()
-		w.SetDeadline(fed.Add(30 * core.Second))
+		w.SetDeadline(fed.Add(30 * cluster.Second))
 		synctest.Wait()
-		if s := w.Status(); s.Timeout != 25*time.Second || s.Fires != fed.Add(25*core.Second) || len(w.Changed()) != 0 {
+		if s := w.Status(); s.Timeout != 25*time.Second || s.Fires != fed.Add(25*cluster.Second) || len(w.Changed()) != 0 {
 			t.Errorf("fed at %d: %+v, changed %d", fed, s, len(w.Changed()))
 		}
 		w.SetDeadline(core.StopWatchdog)
@@ -67,7 +68,7 @@ func TestWatchdog(t *testing.T) {
 		if s := w.Status(); s.Timeout != 0 || s.Fires != 0 {
 			t.Errorf("stopped: %+v", s)
 		}
-		w.SetDeadline(now().Add(30 * core.Second))
+		w.SetDeadline(now().Add(30 * cluster.Second))
 		w.Close()
 		check(t, "closed before the last word was carried out", w, true, false, true)
 		if !k.running {
@@ -84,7 +85,7 @@ func TestAppearsLater(t *testing.T) {
 		w, now := started(Required, k)
 		defer w.Close()
 		check(t, "missing", w, false, false, false)
-		w.SetDeadline(now().Add(30 * core.Second))
+		w.SetDeadline(now().Add(30 * cluster.Second))
 		check(t, "missing, leading", w, false, false, false)
 		<-w.Changed()
 		k.mu.Lock()
@@ -104,7 +105,7 @@ func TestHangingDriver(t *testing.T) {
 			k.block = make(chan struct{})
 			w, now := started(m, k)
 			for range 4 {
-				w.SetDeadline(now().Add(30 * core.Second))
+				w.SetDeadline(now().Add(30 * cluster.Second))
 				check(t, "hanging", w, true, true, false)
 				<-time.After(time.Second)
 			}
@@ -125,7 +126,7 @@ func TestModeOff(t *testing.T) {
 	k := newFakeKernel()
 	k.running = true
 	w, now := started(Off, k)
-	w.SetDeadline(now().Add(30 * core.Second))
+	w.SetDeadline(now().Add(30 * cluster.Second))
 	w.SetDeadline(core.StopWatchdog)
 	w.Close()
 	if s := w.Status(); !w.Ready() || w.Pending() || w.ReservedTimeout() != 0 || s.Armed || s.Failed ||
@@ -145,7 +146,7 @@ func TestAutomaticReserve(t *testing.T) {
 		k.missing = true
 		without, _ := started(Automatic, k)
 		defer without.Close()
-		if w.ReservedTimeout() != 25*core.Second || without.ReservedTimeout() != 0 {
+		if w.ReservedTimeout() != 25*cluster.Second || without.ReservedTimeout() != 0 {
 			t.Errorf("with %s, without %s", w.ReservedTimeout(), without.ReservedTimeout())
 		}
 		check(t, "without", without, true, false, false)

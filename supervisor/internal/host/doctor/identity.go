@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"strconv"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -18,7 +18,7 @@ import (
 // difference means that the data belongs to another database cluster. keys has the keys of this
 // cluster in the DCS.
 func (d *Doctor) checkIdentity(ctx context.Context, r *report, keys []dcsdata.KeyValue) {
-	known, own := recordedSystemID(keys, d.keyPrefix()+core.KeyIdentity), d.localSystemID(ctx)
+	known, own := recordedSystemID(keys, d.keyPrefix()+cluster.KeyIdentity), d.localSystemID(ctx)
 	switch dir := d.Config.Server.DataDir; {
 	case known == 0 || own == 0: // one of them is still to be made, or another check says why it cannot be read
 	case known != own:
@@ -46,7 +46,7 @@ func (d *Doctor) keyPrefix() string {
 // there is none.
 func recordedSystemID(keys []dcsdata.KeyValue, name string) uint64 {
 	for _, kv := range keys {
-		var id core.Identity
+		var id cluster.Identity
 		if kv.Key == name && json.Unmarshal(kv.Value, &id) == nil {
 			return id.SystemID
 		}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/proto/handshake"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
@@ -199,7 +199,7 @@ func (d *Doctor) timeReads(
 	}
 	for range readCount {
 		begun := time.Now()
-		view, err := probe.Read(ctx, d.keyPrefix(), core.AllKeys()...)
+		view, err := probe.Read(ctx, d.keyPrefix(), cluster.AllKeys()...)
 		if err != nil {
 			return nil, nil, err
 		}

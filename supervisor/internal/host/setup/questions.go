@@ -16,8 +16,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/pgbin"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
@@ -159,7 +159,7 @@ func always() bool { return true }
 func never() bool { return false }
 
 func checkName(what, s string) error {
-	if !core.ValidName(s) {
+	if !cluster.ValidName(s) {
 		return fmt.Errorf("%q cannot be the name of %s. %s", s, what, strings.TrimSuffix(config.NameRule, "."))
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -34,8 +35,8 @@ const (
 
 // lifeSign is the last sign of life of the leader of an epoch.
 type lifeSign struct {
-	epoch core.Epoch
-	at    core.Instant
+	epoch cluster.Epoch
+	at    cluster.Instant
 }
 
 // update takes a snapshot into account.
@@ -92,7 +93,7 @@ func (c *comparison) add(e Event) {
 }
 
 // wallClock converts an instant to the time by the wall clock of this host.
-func wallClock(s *status.Snapshot, at core.Instant) time.Time {
+func wallClock(s *status.Snapshot, at cluster.Instant) time.Time {
 	return time.Unix(0, s.Wall-int64(s.At.Sub(at))).UTC().Truncate(time.Microsecond)
 }
 
@@ -150,7 +151,7 @@ func suspicion(s *status.Snapshot) string {
 }
 
 // lastHeartbeat returns the last heartbeat of a leader. It is zero if none has arrived.
-func lastHeartbeat(s *status.Snapshot, leader core.Leader) core.Heard {
+func lastHeartbeat(s *status.Snapshot, leader cluster.Leader) core.Heard {
 	for _, h := range s.Heard {
 		if h.Name == leader.Holder && h.Heartbeat.Epoch == leader.Epoch {
 			return h
@@ -177,7 +178,7 @@ func (c *comparison) compareBallot() {
 // the member that is to lead.
 func (c *comparison) compareRequest() {
 	op, leader := c.now.View.Operation.Value, c.now.View.Leader.Value.Holder
-	if op.ID == c.was.View.Operation.Value.ID || op.Kind != core.Switchover && op.Kind != core.Failover {
+	if op.ID == c.was.View.Operation.Value.ID || op.Kind != cluster.Switchover && op.Kind != cluster.Failover {
 		return
 	}
 	if leader == c.now.Name || op.To == c.now.Name && !c.now.LeaderLive {
@@ -226,7 +227,7 @@ func (c *comparison) comparePrimary() {
 		c.add(Event{Kind: PrimaryKilled, Epoch: epoch, Detail: KilledByDeadman, At: wallClock(c.now, timer)})
 	default:
 		e := Event{Kind: PrimaryCrashed, Epoch: epoch, At: wallClock(c.now, c.now.Postgres.At)}
-		if c.now.Postgres.Status == core.StatusStopped {
+		if c.now.Postgres.Status == cluster.StatusStopped {
 			e.Detail = ShutDown
 		}
 		c.add(e)
@@ -245,11 +246,11 @@ func endsPostgres(s *status.Snapshot) bool {
 }
 
 func isPrimary(p *core.Postgres) bool {
-	return p != nil && p.Status == core.StatusRunning && p.Role == core.RolePrimary
+	return p != nil && p.Status == cluster.StatusRunning && p.Role == cluster.RolePrimary
 }
 
 func isDown(p *core.Postgres) bool {
-	return p != nil && slices.Contains([]core.Status{core.StatusStopped, core.StatusCrashed, core.StatusAbsent}, p.Status)
+	return p != nil && slices.Contains([]cluster.Status{cluster.StatusStopped, cluster.StatusCrashed, cluster.StatusAbsent}, p.Status)
 }
 
 // compareLeadership notes when this member takes the leadership and opens its PostgreSQL, when the
@@ -275,7 +276,7 @@ func (c *comparison) compareLeadership() {
 
 // routedEpoch returns the epoch whose leader the routers know as the primary, or 0. A member that
 // has just taken over has a new epoch before its view names the new leader.
-func routedEpoch(s *status.Snapshot) core.Epoch {
+func routedEpoch(s *status.Snapshot) cluster.Epoch {
 	if s.RoutedEpoch != s.View.Leader.Value.Epoch {
 		return 0
 	}
@@ -339,13 +340,13 @@ func walEndsBeforeFork(s *status.Snapshot) bool {
 	if s.Postgres == nil || s.Postgres.LSN == 0 {
 		return false
 	}
-	return walPastFork(s) == 0 && slices.ContainsFunc(s.View.History, func(h core.Versioned[core.History]) bool {
+	return walPastFork(s) == 0 && slices.ContainsFunc(s.View.History, func(h cluster.Versioned[cluster.History]) bool {
 		return h.Value.Parent == s.Postgres.Timeline && s.Postgres.LSN <= h.Value.SwitchLSN
 	})
 }
 
 // forkEpoch returns the epoch whose timeline left the timeline of this member.
-func forkEpoch(s *status.Snapshot) (epoch core.Epoch) {
+func forkEpoch(s *status.Snapshot) (epoch cluster.Epoch) {
 	for _, h := range s.View.History {
 		if h.Value.Parent == s.Postgres.Timeline {
 			epoch = h.Value.Epoch
@@ -355,9 +356,9 @@ func forkEpoch(s *status.Snapshot) (epoch core.Epoch) {
 }
 
 // followedEpoch returns the epoch of the leader from which this member receives WAL, or 0.
-func followedEpoch(s *status.Snapshot) core.Epoch {
+func followedEpoch(s *status.Snapshot) cluster.Epoch {
 	p, leader := s.Postgres, s.View.Leader.Value
-	if p == nil || p.Role != core.RoleStandby || p.Receiver == nil || p.Receiver.Status != "streaming" || p.Upstream != leader.Holder {
+	if p == nil || p.Role != cluster.RoleStandby || p.Receiver == nil || p.Receiver.Status != "streaming" || p.Upstream != leader.Holder {
 		return 0
 	}
 	return leader.Epoch

@@ -7,24 +7,25 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
-const now = core.Instant(100 * core.Second)
+const now = cluster.Instant(100 * cluster.Second)
 
 // standby returns the snapshot of n2, which receives WAL from n1. n1 leads epoch 7.
 func standby() *status.Snapshot {
 	return &status.Snapshot{
-		Name: "n2", At: now, Wall: int64(time.Hour), TTL: 5 * core.Second, DCSSeen: now, LeaderLive: true, LeaderRenewed: now,
+		Name: "n2", At: now, Wall: int64(time.Hour), TTL: 5 * cluster.Second, DCSSeen: now, LeaderLive: true, LeaderRenewed: now,
 		Postgres: &core.Postgres{
-			At: now, Status: core.StatusRunning, Role: core.RoleStandby, LSN: 900, Upstream: "n1", Timeline: 3,
+			At: now, Status: cluster.StatusRunning, Role: cluster.RoleStandby, LSN: 900, Upstream: "n1", Timeline: 3,
 			Receiver: &core.Receiver{Status: "streaming"},
 		},
-		View: &core.View{
-			Epoch:   core.Versioned[core.EpochRecord]{Rev: 1, Value: core.EpochRecord{Epoch: 7}},
-			Leader:  core.Versioned[core.Leader]{Rev: 1, Value: core.Leader{Holder: "n1", Epoch: 7, LSN: 1000}},
-			Members: []core.Versioned[core.Member]{{Rev: 1, Value: core.Member{Name: "n1"}}, {Rev: 1, Value: core.Member{Name: "n2"}}},
+		View: &cluster.View{
+			Epoch:   cluster.Versioned[cluster.EpochRecord]{Rev: 1, Value: cluster.EpochRecord{Epoch: 7}},
+			Leader:  cluster.Versioned[cluster.Leader]{Rev: 1, Value: cluster.Leader{Holder: "n1", Epoch: 7, LSN: 1000}},
+			Members: []cluster.Versioned[cluster.Member]{{Rev: 1, Value: cluster.Member{Name: "n1"}}, {Rev: 1, Value: cluster.Member{Name: "n2"}}},
 		},
 	}
 }
@@ -32,16 +33,16 @@ func standby() *status.Snapshot {
 // primary returns the snapshot of n1, which leads.
 func primary() *status.Snapshot {
 	s := standby()
-	s.Name, s.Hold = "n1", core.Hold{Epoch: 7, Deadline: now.Add(core.Second)}
-	s.Postgres = &core.Postgres{At: now, Status: core.StatusRunning, Role: core.RolePrimary, LSN: 1000}
-	s.Deadman = core.Deadman{Present: true, ArmedUntil: now.Add(core.Second)}
+	s.Name, s.Hold = "n1", core.Hold{Epoch: 7, Deadline: now.Add(cluster.Second)}
+	s.Postgres = &core.Postgres{At: now, Status: cluster.StatusRunning, Role: cluster.RolePrimary, LSN: 1000}
+	s.Deadman = core.Deadman{Present: true, ArmedUntil: now.Add(cluster.Second)}
 	return s
 }
 
 // replaced makes n2 the leader of epoch 8 in the view.
 func replaced(s *status.Snapshot) {
 	s.View.Epoch.Value.Epoch = 8
-	s.View.Leader.Value = core.Leader{Holder: "n2", Epoch: 8}
+	s.View.Leader.Value = cluster.Leader{Holder: "n2", Epoch: 8}
 }
 
 // TestDetect lists the differences between two snapshots that mean something. All other
@@ -66,41 +67,41 @@ func TestDetect(t *testing.T) {
 		{"false alarm", standby, func(s *status.Snapshot) { s.LeaderSuspected = true }, none, []Kind{LeaderBack}, ""},
 		{"lease expired", standby, none, func(s *status.Snapshot) { s.LeaderLive = false }, []Kind{LeaderSilent, LeaseExpired}, ""},
 		{"leader gave up", standby, none, func(s *status.Snapshot) {
-			s.LeaderLive, s.View.Leader.Value.Released, s.View.Leader.Value.Cause = false, true, core.CauseCrash
-		}, []Kind{GaveUp}, string(core.CauseCrash)},
+			s.LeaderLive, s.View.Leader.Value.Released, s.View.Leader.Value.Cause = false, true, cluster.CauseCrash
+		}, []Kind{GaveUp}, string(cluster.CauseCrash)},
 		{"vote", standby, none, func(s *status.Snapshot) {
-			s.View.Ballots = []core.Versioned[core.Ballot]{{Rev: 2, Value: core.Ballot{Name: "n2", Epoch: 7}}}
+			s.View.Ballots = []cluster.Versioned[cluster.Ballot]{{Rev: 2, Value: cluster.Ballot{Name: "n2", Epoch: 7}}}
 		}, []Kind{Voted}, ""},
 		{"takeover", standby, none, func(s *status.Snapshot) {
 			replaced(s)
-			s.Hold, s.TakenBy = core.Hold{Epoch: 8, Deadline: now.Add(core.Second)}, "R-260"
+			s.Hold, s.TakenBy = core.Hold{Epoch: 8, Deadline: now.Add(cluster.Second)}, "R-260"
 		}, []Kind{TookOver}, "R-260"},
 		{"promotion", standby, func(s *status.Snapshot) { replaced(s); s.Hold.Epoch = 8 }, func(s *status.Snapshot) {
 			replaced(s)
-			s.Hold, s.Postgres.Role = core.Hold{Epoch: 8, Deadline: now.Add(core.Second)}, core.RolePrimary
+			s.Hold, s.Postgres.Role = core.Hold{Epoch: 8, Deadline: now.Add(cluster.Second)}, cluster.RolePrimary
 		}, []Kind{Opened}, ""},
 		{"routers", standby, func(s *status.Snapshot) { s.RoutedEpoch = 7 }, func(s *status.Snapshot) { replaced(s); s.RoutedEpoch = 8 }, []Kind{Routed}, ""},
 		{"routers before the view", standby, none, func(s *status.Snapshot) { s.RoutedEpoch = 8 }, nil, ""},
 		{"poolers", primary, none, func(s *status.Snapshot) {
-			s.Handover.StageTimes = []core.Span{0, core.Second, 0, 0, 0, core.Second / 4}
+			s.Handover.StageTimes = []cluster.Span{0, cluster.Second, 0, 0, 0, cluster.Second / 4}
 		}, []Kind{PoolersResumed}, "1.25s"},
 		{"switchover without poolers", primary, none, func(s *status.Snapshot) {
-			s.Handover.StageTimes = []core.Span{0, 0, core.Second, 0, 0, 0}
+			s.Handover.StageTimes = []cluster.Span{0, 0, cluster.Second, 0, 0, 0}
 		}, nil, ""},
 		{"request", primary, none, func(s *status.Snapshot) {
-			s.View.Operation.Value = core.Operation{ID: "1", Kind: core.Switchover, By: "alice"}
+			s.View.Operation.Value = cluster.Operation{ID: "1", Kind: cluster.Switchover, By: "alice"}
 		}, []Kind{HandoverRequested}, "alice"},
 		{"shutdown", primary, none, func(s *status.Snapshot) { s.Plan = []core.ActionKind{core.ActStop} }, []Kind{PrimaryStopping}, ""},
 		{"shut down", primary, func(s *status.Snapshot) { s.Plan = []core.ActionKind{core.ActStop} }, func(s *status.Snapshot) {
-			s.Postgres.Status = core.StatusStopped
+			s.Postgres.Status = cluster.StatusStopped
 		}, nil, ""},
-		{"crash", primary, none, func(s *status.Snapshot) { s.Postgres.Status = core.StatusCrashed }, []Kind{PrimaryCrashed}, ""},
-		{"shut down by somebody else", primary, none, func(s *status.Snapshot) { s.Postgres.Status = core.StatusStopped }, []Kind{PrimaryCrashed}, ShutDown},
+		{"crash", primary, none, func(s *status.Snapshot) { s.Postgres.Status = cluster.StatusCrashed }, []Kind{PrimaryCrashed}, ""},
+		{"shut down by somebody else", primary, none, func(s *status.Snapshot) { s.Postgres.Status = cluster.StatusStopped }, []Kind{PrimaryCrashed}, ShutDown},
 		{"deadman", primary, none, func(s *status.Snapshot) {
-			s.Postgres.Status, s.At = core.StatusCrashed, now.Add(2*core.Second)
+			s.Postgres.Status, s.At = cluster.StatusCrashed, now.Add(2*cluster.Second)
 		}, []Kind{PrimaryKilled}, KilledByDeadman},
-		{"dcs lost", primary, none, func(s *status.Snapshot) { s.At = now.Add(4 * core.Second) }, []Kind{DCSLost}, ""},
-		{"dcs back", primary, none, func(s *status.Snapshot) { s.At, s.DCSSeen = now.Add(4*core.Second), now.Add(4*core.Second) }, []Kind{DCSBack}, ""},
+		{"dcs lost", primary, none, func(s *status.Snapshot) { s.At = now.Add(4 * cluster.Second) }, []Kind{DCSLost}, ""},
+		{"dcs back", primary, none, func(s *status.Snapshot) { s.At, s.DCSSeen = now.Add(4*cluster.Second), now.Add(4*cluster.Second) }, []Kind{DCSBack}, ""},
 		{"fenced", primary, none, func(s *status.Snapshot) {
 			s.Plan, s.Reason.Rule = []core.ActionKind{core.ActFence}, "F-010"
 		}, []Kind{PrimaryKilled}, "F-010"},
@@ -143,8 +144,8 @@ func TestMissingWAL(t *testing.T) {
 		t.Errorf("the new leader lacked %d bytes", got)
 	}
 	s := standby()
-	s.View.History = []core.Versioned[core.History]{
-		{Value: core.History{Epoch: 7, Timeline: 3, Parent: 2, SwitchLSN: 500}}, {Value: core.History{Epoch: 8, Parent: 3, SwitchLSN: 850}},
+	s.View.History = []cluster.Versioned[cluster.History]{
+		{Value: cluster.History{Epoch: 7, Timeline: 3, Parent: 2, SwitchLSN: 500}}, {Value: cluster.History{Epoch: 8, Parent: 3, SwitchLSN: 850}},
 	}
 	if got := walPastFork(s); got != 50 {
 		t.Errorf("the former leader had %d bytes too many", got)
@@ -172,7 +173,7 @@ func TestRemember(t *testing.T) {
 	if !slices.Equal(kinds(ended), []Kind{PrimaryStopping}) {
 		t.Errorf("a shutdown is taken for a crash: %s", kinds(ended))
 	}
-	for epoch := core.Epoch(9); epoch < 100; epoch++ {
+	for epoch := cluster.Epoch(9); epoch < 100; epoch++ {
 		for _, k := range []Kind{GaveUp, TookOver, Opened} {
 			all = remember(all, Event{Epoch: epoch, Kind: k})
 		}

@@ -11,7 +11,7 @@ package events
 import (
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Event is something that a member saw or did.
@@ -21,8 +21,8 @@ type Event struct {
 	Member string    `json:"member"`
 	// Epoch is the epoch to whose beginning the event belongs. The loss of a leader belongs to the
 	// beginning of the next epoch.
-	Epoch core.Epoch `json:"epoch"`
-	Kind  Kind       `json:"kind"`
+	Epoch cluster.Epoch `json:"epoch"`
+	Kind  Kind          `json:"kind"`
 	// About is the member that the event is about.
 	About string `json:"about"`
 	// Text is a sentence for people.
@@ -36,7 +36,7 @@ type Event struct {
 type ID struct {
 	at            int64
 	member, about string
-	epoch         core.Epoch
+	epoch         cluster.Epoch
 	kind          Kind
 }
 
@@ -125,8 +125,8 @@ func Kinds() []Kind {
 type Record struct {
 	Member string `json:"member"`
 	// Epoch is the last epoch that the member knew when it wrote the record.
-	Epoch  core.Epoch `json:"epoch"`
-	Events []Event    `json:"events"`
+	Epoch  cluster.Epoch `json:"epoch"`
+	Events []Event       `json:"events"`
 }
 
 // EndsBeforeFork is the detail of a Rewinding event of a member that had nothing to remove.

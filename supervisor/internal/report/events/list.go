@@ -6,12 +6,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // OfEpochs returns the events of all members that belong to the epochs from first to last, the
 // oldest first.
-func OfEpochs(records []Record, first, last core.Epoch) []Event {
+func OfEpochs(records []Record, first, last cluster.Epoch) []Event {
 	out := []Event{}
 	for _, r := range records {
 		for _, e := range r.Events {

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -304,7 +304,7 @@ func decodeRecords(texts map[string][]byte) map[string]Record {
 	records := map[string]Record{}
 	for name, text := range texts {
 		var record Record
-		if core.ValidName(name) && json.Unmarshal(text, &record) == nil {
+		if cluster.ValidName(name) && json.Unmarshal(text, &record) == nil {
 			record.Member = name
 			records[name] = record
 		}

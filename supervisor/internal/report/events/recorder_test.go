@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // store is a DCS that two members share.
@@ -117,11 +117,11 @@ func TestRecorder(t *testing.T) {
 
 		other := standby()
 		replaced(other)
-		other.View.Identity.Value = core.Identity{SystemID: 1}
+		other.View.Identity.Value = cluster.Identity{SystemID: 1}
 		n2.OnTick(other)
 		other = standby()
 		replaced(other)
-		other.View.Identity.Value = core.Identity{SystemID: 2}
+		other.View.Identity.Value = cluster.Identity{SystemID: 2}
 		n2.OnTick(other)
 		knows()
 	})

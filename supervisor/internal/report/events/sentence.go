@@ -6,7 +6,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Sentence describes an event that one or more members recorded. The argument contains their names,
@@ -38,16 +38,16 @@ func (e Event) Sentence(members string) string {
 		}
 		return fmt.Sprintf("PostgreSQL on %s ended by itself.", members)
 	case PrimaryKilled:
-		return fmt.Sprintf("%s killed PostgreSQL on %s%s.", killer(e.Detail), members, killedBecause[core.RuleID(e.Detail)])
+		return fmt.Sprintf("%s killed PostgreSQL on %s%s.", killer(e.Detail), members, killedBecause[cluster.RuleID(e.Detail)])
 	case GaveUp:
-		if e.Detail == string(core.CauseCrash) { // or somebody has shut PostgreSQL down
+		if e.Detail == string(cluster.CauseCrash) { // or somebody has shut PostgreSQL down
 			return fmt.Sprintf("%s gave up the leadership, because PostgreSQL there had ended.", about)
 		}
 		return fmt.Sprintf("%s gave up the leadership. Cause: %s.", about, cmp.Or(e.Detail, "not known"))
 	case HostRestarted:
 		return fmt.Sprintf("The host of %s was restarted.", members)
 	case TookOver:
-		return fmt.Sprintf("%s took over%s.", members, tookOverBecause[core.RuleID(e.Detail)])
+		return fmt.Sprintf("%s took over%s.", members, tookOverBecause[cluster.RuleID(e.Detail)])
 	case FellShort:
 		return fmt.Sprintf("PostgreSQL on %s could not replay all WAL that %[1]s had received.", members)
 	case Opened:
@@ -101,7 +101,7 @@ func killer(detail string) string {
 }
 
 // killedBecause contains the reason for each rule by which a supervisor kills its primary.
-var killedBecause = map[core.RuleID]string{
+var killedBecause = map[cluster.RuleID]string{
 	KilledByDeadman: ", because the supervisor did not postpone the deadman",
 	"P-007":         ", because it reached no member and no DCS",
 	"F-010":         ", because the supervisor could not renew the leadership in time",
@@ -113,7 +113,7 @@ var killedBecause = map[core.RuleID]string{
 }
 
 // tookOverBecause contains the reason for each rule by which a member takes over.
-var tookOverBecause = map[core.RuleID]string{
+var tookOverBecause = map[cluster.RuleID]string{
 	"R-260": ", because enough members had voted and no voter had more WAL",
 	"R-160": ", because the last leader had given up and all of its WAL was there",
 	"V-190": ", because the last leader had given up and all of its WAL was there",

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
@@ -76,7 +76,7 @@ func (r Report) Loss(member string) Answer {
 	}
 }
 
-func (c cluster) lossOfLeader() Answer {
+func (c assessment) lossOfLeader() Answer {
 	e := c.election("")
 	out := Answer{Severity: OK}
 	if e.dcs != kept {
@@ -99,7 +99,7 @@ func (c cluster) lossOfLeader() Answer {
 	return out
 }
 
-func (c cluster) lossOfStandby(name string) Answer {
+func (c assessment) lossOfStandby(name string) Answer {
 	switch c.majorityWithout(name) {
 	case lost:
 		return Answer{Warning, "The DCS would lose its majority. Then no member could take over, and writes may stop."}
@@ -107,7 +107,7 @@ func (c cluster) lossOfStandby(name string) Answer {
 		return Answer{Notice, "It is not certain that the DCS would keep its majority. Without it, writes may stop."}
 	}
 	text := "The primary would go on."
-	others := slices.DeleteFunc(c.members(), func(m core.Member) bool { return m.Name == name || !c.canVote(m) })
+	others := slices.DeleteFunc(c.members(), func(m cluster.Member) bool { return m.Name == name || !c.canVote(m) })
 	if slices.Contains(c.Cohort().Members, name) && len(others) < c.Cohort().K {
 		text = "Commits would hang for a moment, and with min_sync until a standby is back."
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // dcs returns the state of the plugin for the DCS.
-func (c cluster) dcs() status.Plugin {
+func (c assessment) dcs() status.Plugin {
 	if i := slices.IndexFunc(c.Plugins, func(p status.Plugin) bool { return p.Kind == status.KindDCS }); i >= 0 {
 		return c.Plugins[i]
 	}
@@ -19,7 +19,7 @@ func (c cluster) dcs() status.Plugin {
 }
 
 // findInDCS returns what is wrong with the DCS.
-func (c cluster) findInDCS() []Finding {
+func (c assessment) findInDCS() []Finding {
 	switch p := c.dcs(); {
 	case !p.Healthy:
 		return []Finding{failingPlugin("the DCS", p.Name, c.Name, p.Message)}
@@ -48,7 +48,7 @@ const (
 
 // majorityWithout returns whether the DCS would keep its majority without the hosts of some
 // members. Empty names do not count. It assumes that a host runs one server at most.
-func (c cluster) majorityWithout(members ...string) majority {
+func (c assessment) majorityWithout(members ...string) majority {
 	p := c.dcs()
 	members = slices.DeleteFunc(members, func(name string) bool { return name == "" })
 	if len(p.Voters) == 0 { // the endpoints may be only some of the servers, so nothing proves a loss
@@ -88,7 +88,7 @@ func keptIf(proven bool) majority {
 
 // memberWith returns the member on whose host a server of the DCS runs: the member with the server's
 // name, or else with its address. It is empty if there is none.
-func (c cluster) memberWith(v dcsdata.Voter) string {
+func (c assessment) memberWith(v dcsdata.Voter) string {
 	if c.View.Member(v.Name).Exists() {
 		return v.Name
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
@@ -22,7 +22,7 @@ type election struct {
 }
 
 // election forecasts an election. alsoLost is a member whose host is lost, too. It may be empty.
-func (c cluster) election(alsoLost string) election {
+func (c assessment) election(alsoLost string) election {
 	if !c.current {
 		return election{obstacle: "the DCS does not answer " + c.Name}
 	}
@@ -73,8 +73,8 @@ func (c cluster) election(alsoLost string) election {
 
 // canVote reports whether the ballot of a member can be relied on. A member may vote although it
 // could not take over itself.
-func (c cluster) canVote(m core.Member) bool {
-	follows := m.Status == core.StatusRunning && m.Role == core.RoleStandby && m.Streaming && !c.IsForeign(m)
+func (c assessment) canVote(m cluster.Member) bool {
+	follows := m.Status == cluster.StatusRunning && m.Role == cluster.RoleStandby && m.Streaming && !c.IsForeign(m)
 	return follows && !m.MayLackWAL && !c.isSilent(m.Name) && slices.Contains(c.Cohort().Members, m.Name)
 }
 

@@ -11,19 +11,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // Report is the verdict about one snapshot, with the answers that follow from the same facts.
 type Report struct {
 	Verdict
-	cluster cluster
+	cluster assessment
 }
 
 // Judge judges a snapshot at an instant of the same clock.
-func Judge(s *status.Snapshot, now core.Instant) Report {
-	c := cluster{Snapshot: s, now: now}
+func Judge(s *status.Snapshot, now cluster.Instant) Report {
+	c := assessment{Snapshot: s, now: now}
 	c.current = s.View != nil && s.DCSSeen != 0 && now.Sub(s.DCSSeen) <= s.TTL
 	if s.View != nil && s.LeaderLive && !s.View.Leader.Value.Released {
 		c.leader = s.View.Leader.Value.Holder
@@ -37,10 +37,10 @@ func Judge(s *status.Snapshot, now core.Instant) Report {
 	return Report{newVerdict(findings, !c.current), c}
 }
 
-// cluster is a snapshot at the instant at which it is judged.
-type cluster struct {
+// assessment is a snapshot at the instant at which it is judged.
+type assessment struct {
 	*status.Snapshot
-	now core.Instant
+	now cluster.Instant
 	// current says that the DCS has answered lately. Otherwise the records of the members are old.
 	current bool
 	// leader is the member whose leadership is in force. It is empty if there is none.
@@ -48,25 +48,25 @@ type cluster struct {
 }
 
 // members returns the records of all members. It returns none if they are old.
-func (c cluster) members() []core.Member {
+func (c assessment) members() []cluster.Member {
 	if !c.current {
 		return nil
 	}
-	all := make([]core.Member, 0, len(c.View.Members))
+	all := make([]cluster.Member, 0, len(c.View.Members))
 	for _, m := range c.View.Members {
 		all = append(all, m.Value)
 	}
 	return all
 }
 
-func (c cluster) isSilent(name string) bool { return slices.Contains(c.Stale, name) }
+func (c assessment) isSilent(name string) bool { return slices.Contains(c.Stale, name) }
 
-func (c cluster) isPaused() bool { return c.View != nil && c.View.Config.Value.Paused }
+func (c assessment) isPaused() bool { return c.View != nil && c.View.Config.Value.Paused }
 
-func (c cluster) isAlone() bool { return c.View != nil && len(c.View.Members) == 1 }
+func (c assessment) isAlone() bool { return c.View != nil && len(c.View.Members) == 1 }
 
 // findInCluster returns what keeps another member from replacing the leader.
-func (c cluster) findInCluster() []Finding {
+func (c assessment) findInCluster() []Finding {
 	var out []Finding
 	switch {
 	case c.View != nil && c.View.Config.Value.Dismantling:
@@ -101,7 +101,7 @@ func (c cluster) findInCluster() []Finding {
 }
 
 // findInPlugins returns the plugins that do not work.
-func (c cluster) findInPlugins() []Finding {
+func (c assessment) findInPlugins() []Finding {
 	var out []Finding
 	for _, p := range c.Plugins {
 		if !p.Healthy && p.Kind != status.KindDCS {

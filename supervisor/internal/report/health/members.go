@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 // findInMembers returns what is wrong with each member and with its host.
-func (c cluster) findInMembers() []Finding {
+func (c assessment) findInMembers() []Finding {
 	var out []Finding
-	self := core.Member{Name: c.Name}
+	self := cluster.Member{Name: c.Name}
 	for _, m := range c.members() {
 		if f, found := c.findInMember(m); found {
 			out = append(out, f)
@@ -30,7 +30,7 @@ func (c cluster) findInMembers() []Finding {
 			out = append(out, Finding{
 				Code: RestartPending, Member: m.Name, Sentence: fmt.Sprintf("%s needs a restart for %s", m.Name, settings),
 				Advice:  fmt.Sprintf("Restart PostgreSQL of %s: this applies %s.", m.Name, settings),
-				Command: "pgvigil restart --pending", Operation: string(core.Restart), Page: "operate.md#restarting-postgresql",
+				Command: "pgvigil restart --pending", Operation: string(cluster.Restart), Page: "operate.md#restarting-postgresql",
 			})
 		}
 	}
@@ -38,10 +38,10 @@ func (c cluster) findInMembers() []Finding {
 }
 
 // findInMember returns why a member does not do its part. findInPrimary covers most of the leader.
-func (c cluster) findInMember(m core.Member) (Finding, bool) {
+func (c assessment) findInMember(m cluster.Member) (Finding, bool) {
 	f := Finding{Member: m.Name}
 	mustStream := c.leader != "" && m.Name != c.leader
-	streams := m.Status == core.StatusRunning && m.Role == core.RoleStandby && m.Streaming && !c.IsForeign(m)
+	streams := m.Status == cluster.StatusRunning && m.Role == cluster.RoleStandby && m.Streaming && !c.IsForeign(m)
 	switch {
 	case c.isSilent(m.Name):
 		f.Code, f.Sentence = MemberSilent, m.Name+" is silent"
@@ -59,26 +59,26 @@ func (c cluster) findInMember(m core.Member) (Finding, bool) {
 		f.Advice = fmt.Sprintf("Wait until %s has all acknowledged commits.", m.Name)
 	case m.CannotServe.Exists() && m.Name != c.leader:
 		f.Code, f.Sentence, f.Advice = MemberCannotServe, cannotServe(m), "Find out why "+cannotServe(m)+"."
-	case m.Closed && m.Status == core.StatusRunning:
+	case m.Closed && m.Status == cluster.StatusRunning:
 		f.Code, f.Sentence = MemberCannotServe, "PostgreSQL of "+m.Name+" accepts no connections of pgvigil"
 		f.Advice = strings.TrimSpace(fmt.Sprintf("Let pgvigil connect to PostgreSQL of %s. %s", m.Name, m.Message))
 	}
 	return f, f.Code != ""
 }
 
-func (c cluster) whyNotStreaming(m core.Member) string {
+func (c assessment) whyNotStreaming(m cluster.Member) string {
 	switch {
 	case c.IsForeign(m):
 		return "has the data of another cluster"
-	case m.Status != core.StatusRunning:
+	case m.Status != cluster.StatusRunning:
 		return "is " + describeStatus(m)
-	case m.Role == core.RolePrimary:
+	case m.Role == cluster.RolePrimary:
 		return "last reported a primary, but does not lead"
 	}
 	return "is running, but does not stream"
 }
 
-func (c cluster) findInHost(m core.Member, reported []string) []Finding {
+func (c assessment) findInHost(m cluster.Member, reported []string) []Finding {
 	var out []Finding
 	for _, text := range HostWarnings(c.Snapshot, m, reported) {
 		if strings.HasPrefix(text, cannotServePrefix) && m.CannotServe.Exists() {
@@ -94,7 +94,7 @@ func (c cluster) findInHost(m core.Member, reported []string) []Finding {
 
 // HostWarnings returns the warnings that a member reported about its host. If other members cannot
 // reach its REST interface, it adds a warning about that.
-func HostWarnings(s *status.Snapshot, m core.Member, reported []string) []string {
+func HostWarnings(s *status.Snapshot, m cluster.Member, reported []string) []string {
 	if s.View == nil || m.API == "" || slices.Contains(s.Stale, m.Name) {
 		return reported
 	}

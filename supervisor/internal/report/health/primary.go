@@ -8,11 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // findInPrimary returns why clients cannot write to the primary, or why that is not known.
-func (c cluster) findInPrimary() []Finding {
+func (c assessment) findInPrimary() []Finding {
 	if why := c.whyPrimaryUnknown(); why != "" {
 		return []Finding{{
 			Code: PrimaryUnknown, Sentence: "it is not known whether there is a primary: " + why,
@@ -44,8 +45,8 @@ func (c cluster) findInPrimary() []Finding {
 
 // whyPrimaryUnknown returns why this member cannot tell whether there is a primary. It is empty if
 // the member can.
-func (c cluster) whyPrimaryUnknown() string {
-	streams := func(m core.Member) bool { return m.Streaming && !c.isSilent(m.Name) }
+func (c assessment) whyPrimaryUnknown() string {
+	streams := func(m cluster.Member) bool { return m.Streaming && !c.isSilent(m.Name) }
 	switch {
 	case c.View == nil:
 		return c.Name + " has not reached the DCS since it started"
@@ -61,10 +62,10 @@ func (c cluster) whyPrimaryUnknown() string {
 
 // reportsOfLeader returns what is known about PostgreSQL of the leader. On the leader, the report
 // of the plugin is newer than the record.
-func (c cluster) reportsOfLeader() []core.Member {
-	var out []core.Member
+func (c assessment) reportsOfLeader() []cluster.Member {
+	var out []cluster.Member
 	if p := c.Postgres; p != nil && c.leader == c.Name {
-		out = append(out, core.Member{
+		out = append(out, cluster.Member{
 			Name: c.Name, Status: p.Status, Role: p.Role, Message: p.Message, Stalled: p.Stalled, CannotServe: c.CannotServe,
 		})
 	}
@@ -74,15 +75,15 @@ func (c cluster) reportsOfLeader() []core.Member {
 	return out
 }
 
-func findInLeader(m core.Member) (Finding, bool) {
+func findInLeader(m cluster.Member) (Finding, bool) {
 	f := Finding{
 		Code: PrimaryDown, Member: m.Name, Command: "pgvigil why --member " + m.Name,
 		Page: "troubleshoot.md#the-primary-was-stopped",
 	}
 	switch {
-	case m.Status != core.StatusRunning:
+	case m.Status != cluster.StatusRunning:
 		f.Sentence = fmt.Sprintf("PostgreSQL of %s is %s", m.Name, describeStatus(m))
-	case m.Role != core.RolePrimary:
+	case m.Role != cluster.RolePrimary:
 		f.Sentence = fmt.Sprintf("PostgreSQL of %s is not open for writes", m.Name)
 	case m.Stalled:
 		f.Code, f.Page = PrimaryCannotServe, "runbooks.md#pgvigilnoprimary"
@@ -97,19 +98,19 @@ func findInLeader(m core.Member) (Finding, bool) {
 	return f, true
 }
 
-func cannotServe(m core.Member) string {
+func cannotServe(m cluster.Member) string {
 	return m.Name + " " + cannotServePrefix + trimPeriod(m.CannotServe.Detail)
 }
 
 // cannotServePrefix begins the warning in which a member repeats its defect for earlier releases.
 const cannotServePrefix = "cannot serve: "
 
-func describeStatus(m core.Member) string { return cmp.Or(string(m.Status), "in an unknown state") }
+func describeStatus(m cluster.Member) string { return cmp.Or(string(m.Status), "in an unknown state") }
 
 // acknowledgingStandbys returns how many standbys of the cohort may acknowledge commits. A standby
 // counts unless its current record says that it does not stream. The leader also sees its senders,
 // so it need not trust the old record of a silent member.
-func (c cluster) acknowledgingStandbys() int {
+func (c assessment) acknowledgingStandbys() int {
 	seesSenders := c.leader == c.Name && c.Postgres != nil && !c.Postgres.Closed
 	n := 0
 	for _, name := range c.Cohort().Members {

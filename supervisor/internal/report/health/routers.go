@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
 // findInRouters returns the routers of other hosts that do not work, and the routers that pass
 // clients on no host.
-func (c cluster) findInRouters() []Finding {
+func (c assessment) findInRouters() []Finding {
 	var out []Finding
 	var names []string
 	for _, m := range c.members() {
@@ -46,9 +46,9 @@ func (c cluster) findInRouters() []Finding {
 }
 
 // addressHolders returns the live members that have had the virtual address for some time.
-func (c cluster) addressHolders() (holders []string) {
+func (c assessment) addressHolders() (holders []string) {
 	for _, m := range c.members() {
-		holds := slices.ContainsFunc(c.routersOf(m), func(r core.RouterReport) bool { return r.Name == "keepalived" && r.Passing })
+		holds := slices.ContainsFunc(c.routersOf(m), func(r cluster.RouterReport) bool { return r.Name == "keepalived" && r.Passing })
 		if holds && (m.Name == c.Name || !c.isSilent(m.Name)) {
 			holders = append(holders, m.Name)
 		}
@@ -56,7 +56,7 @@ func (c cluster) addressHolders() (holders []string) {
 	return holders
 }
 
-func (c cluster) routersOf(m core.Member) []core.RouterReport {
+func (c assessment) routersOf(m cluster.Member) []cluster.RouterReport {
 	if m.Name == c.Name {
 		return status.RouterReports(c.Plugins)
 	}
@@ -65,11 +65,11 @@ func (c cluster) routersOf(m core.Member) []core.RouterReport {
 
 // blockedEverywhere returns the members that have a router, if it passes clients on none of them. A
 // member of an earlier release does not tell, and the router of a silent member may still work.
-func (c cluster) blockedEverywhere(router string) []string {
+func (c assessment) blockedEverywhere(router string) []string {
 	var hosts []string
 	for _, m := range c.members() {
 		reports := c.routersOf(m)
-		i := slices.IndexFunc(reports, func(r core.RouterReport) bool { return r.Name == router })
+		i := slices.IndexFunc(reports, func(r cluster.RouterReport) bool { return r.Name == router })
 		switch {
 		case reports == nil, i >= 0 && !reports[i].Blocked:
 			return nil

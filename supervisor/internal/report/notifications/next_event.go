@@ -3,7 +3,7 @@
 package notifications
 
 import (
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -12,7 +12,7 @@ import (
 // redundancy is whether the cluster is degraded, and since when.
 type redundancy struct {
 	lost  bool
-	since core.Instant
+	since cluster.Instant
 }
 
 // update takes a snapshot of the leader.
@@ -29,7 +29,7 @@ func isDegraded(v health.Verdict) bool {
 
 // newest returns what a receiver knows according to the records of all members, or to known if that
 // is newer.
-func newest(s *status.Snapshot, known core.Notified) core.Notified {
+func newest(s *status.Snapshot, known cluster.Notified) cluster.Notified {
 	for _, m := range s.View.Members {
 		for _, other := range m.Value.Notified {
 			newer := other.Epoch > known.Epoch || other.Epoch == known.Epoch && other.Number > known.Number
@@ -47,10 +47,10 @@ func newest(s *status.Snapshot, known core.Notified) core.Notified {
 func nextEvent(
 	s *status.Snapshot,
 	records []events.Record,
-	known core.Notified,
+	known cluster.Notified,
 	now redundancy,
-	degradedAfter core.Span,
-) (e Event, after core.Notified, due bool) {
+	degradedAfter cluster.Span,
+) (e Event, after cluster.Notified, due bool) {
 	after = known
 	if known.Epoch == 0 {
 		after.Epoch = s.Hold.Epoch

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -34,7 +34,7 @@ func New(c *config.Notify, records func() []events.Record, log *slog.Logger) *No
 	n := new(Notifier)
 	add := func(name string, send func(context.Context, Event) error) {
 		n.receivers = append(n.receivers, &receiver{
-			name: name, send: send, log: log, degradedAfter: core.Span(c.DegradedAfter),
+			name: name, send: send, log: log, degradedAfter: cluster.Span(c.DegradedAfter),
 			snapshot: n.snapshot.Load, records: records, changed: make(chan struct{}, 1),
 		})
 	}
@@ -74,11 +74,11 @@ func (n *Notifier) OnTick(s *status.Snapshot) {
 }
 
 // Notified returns what the receivers know, for the record of this member. It does not block.
-func (n *Notifier) Notified() []core.Notified {
+func (n *Notifier) Notified() []cluster.Notified {
 	if n == nil {
 		return nil
 	}
-	var all []core.Notified
+	var all []cluster.Notified
 	for _, r := range n.receivers {
 		if known := r.known.Load(); known != nil {
 			all = append(all, *known)

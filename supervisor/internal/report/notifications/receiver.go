@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -33,7 +33,7 @@ type receiver struct {
 	name          string
 	send          func(context.Context, Event) error
 	log           *slog.Logger
-	degradedAfter core.Span
+	degradedAfter cluster.Span
 	// snapshot returns the latest snapshot. changed receives a value when there is a new one.
 	snapshot func() *status.Snapshot
 	changed  chan struct{}
@@ -44,7 +44,7 @@ type receiver struct {
 	waitingFor   string
 	waitingSince time.Time
 	// known is what the receiver knows. It is nil before the first snapshot with records.
-	known atomic.Pointer[core.Notified]
+	known atomic.Pointer[cluster.Notified]
 	// failure says why the receiver does not accept notifications. It is nil if it does.
 	failure atomic.Pointer[string]
 }
@@ -64,7 +64,7 @@ func (r *receiver) run(ctx context.Context) {
 		if s == nil || s.View == nil {
 			continue
 		}
-		known := core.Notified{Receiver: r.name}
+		known := cluster.Notified{Receiver: r.name}
 		if before := r.known.Load(); before != nil {
 			known = *before
 		}
@@ -96,7 +96,7 @@ func (r *receiver) mayWait(e Event) bool {
 }
 
 // remember stores what the receiver knows. A receiver that knows nothing yet is left out.
-func (r *receiver) remember(n core.Notified) {
+func (r *receiver) remember(n cluster.Notified) {
 	if before := r.known.Load(); n.Epoch != 0 && (before == nil || *before != n) {
 		r.known.Store(&n)
 	}

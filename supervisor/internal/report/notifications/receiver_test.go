@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
@@ -34,10 +35,10 @@ func TestWaitForRecords(t *testing.T) {
 			var known atomic.Bool
 			sent := make(chan time.Time, 10)
 			s := leader()
-			s.View.Members[1].Value.Notified = []core.Notified{{Receiver: "mail", Epoch: 2}}
+			s.View.Members[1].Value.Notified = []cluster.Notified{{Receiver: "mail", Epoch: 2}}
 			r := &receiver{
 				name: "mail", snapshot: func() *status.Snapshot { return s }, changed: make(chan struct{}, 1),
-				log: slog.New(slog.DiscardHandler), degradedAfter: core.Second,
+				log: slog.New(slog.DiscardHandler), degradedAfter: cluster.Second,
 				send: func(context.Context, Event) error { sent <- time.Now(); return nil },
 				records: func() []events.Record {
 					if known.Load() {
@@ -105,7 +106,7 @@ func TestNextLeaderContinues(t *testing.T) {
 	}
 
 	s := leader()
-	s.View.Members[1].Value.Notified = []core.Notified{{Receiver: "webhook", Epoch: 2}}
+	s.View.Members[1].Value.Notified = []cluster.Notified{{Receiver: "webhook", Epoch: 2}}
 	first := start()
 	first.OnTick(s)
 	<-refused

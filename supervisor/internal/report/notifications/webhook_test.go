@@ -19,8 +19,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 func writeFile(t *testing.T, name, text string) string {
@@ -58,7 +58,7 @@ func TestWebhook(t *testing.T) {
 	}, writeFile(t, "ca", string(ca))}
 	s := leader()
 	s.View.Members[1].Value.Streaming = false
-	event := newRedundancy(s, core.Notified{Epoch: 3, Number: 1, Degraded: true})
+	event := newRedundancy(s, cluster.Notified{Epoch: 3, Number: 1, Degraded: true})
 	if err := hook.send(t.Context(), event); err != nil || !reflect.DeepEqual(got, event) {
 		t.Errorf("got %+v (%v), want %+v", got, err, event)
 	}
@@ -91,7 +91,7 @@ func TestRedirect(t *testing.T) {
 // characters the value has.
 func TestBodyFields(t *testing.T) {
 	event := newPrimary(leader(), published(), leader().View.History[1].Value, "m1")
-	event.Cause, event.Text = core.CauseLost, "a \"quote\", a \\, {{id}} and\na second line"
+	event.Cause, event.Text = cluster.CauseLost, "a \"quote\", a \\, {{id}} and\na second line"
 	var members map[string]any
 	if body, err := (webhook{}).body(event); err != nil || json.Unmarshal(body, &members) != nil ||
 		len(members) != len(config.WebhookFields) {
@@ -132,7 +132,7 @@ func TestDocumentedBodies(t *testing.T) {
 		}
 		s := leader()
 		s.View.Members[1].Value.NoFailover = true
-		event := newRedundancy(s, core.Notified{Epoch: 3, Number: 1, Degraded: true})
+		event := newRedundancy(s, cluster.Notified{Epoch: 3, Number: 1, Degraded: true})
 		if err := (webhook{Webhook: *c.Notify.Webhook}).send(t.Context(), event); err != nil {
 			t.Fatal(err)
 		}

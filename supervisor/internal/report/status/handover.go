@@ -5,7 +5,7 @@ package status
 import (
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Stage is one part of a handover.
@@ -35,10 +35,10 @@ type Handover struct {
 	ID, From string
 	// StageTimes contains the duration of each stage that is over. If this member saw several
 	// stages end at the same time, the whole time counts for the first of them.
-	StageTimes []core.Span
+	StageTimes []cluster.Span
 
-	epoch     core.Epoch
-	since     core.Instant
+	epoch     cluster.Epoch
+	since     cluster.Instant
 	calledOff bool // the leader has not changed at the end
 }
 
@@ -46,19 +46,19 @@ type Handover struct {
 func (h Handover) IsOver() bool { return len(h.StageTimes) == int(stageCount) }
 
 // Gap returns how long there was no primary. It returns 0 before the handover is over.
-func (h Handover) Gap() core.Span { return h.sumStages(Stop, Open) }
+func (h Handover) Gap() cluster.Span { return h.sumStages(Stop, Open) }
 
 // Wait returns how long poolers held clients back. It returns 0 before the handover is over, and if
 // there are no poolers.
-func (h Handover) Wait() core.Span {
+func (h Handover) Wait() cluster.Span {
 	if h.sumStages(HoldClients, HoldClients) == 0 {
 		return 0
 	}
 	return h.sumStages(HoldClients, ReleaseClients)
 }
 
-func (h Handover) sumStages(first, last Stage) core.Span {
-	var sum core.Span
+func (h Handover) sumStages(first, last Stage) cluster.Span {
+	var sum cluster.Span
 	if h.IsOver() {
 		for _, took := range h.StageTimes[first : last+1] {
 			sum += took
@@ -68,7 +68,7 @@ func (h Handover) sumStages(first, last Stage) core.Span {
 }
 
 // WithView returns the Handover after a new view of the DCS.
-func (h Handover) WithView(v *core.View, now core.Instant) Handover {
+func (h Handover) WithView(v *cluster.View, now cluster.Instant) Handover {
 	if v == nil {
 		return h
 	}
@@ -79,7 +79,7 @@ func (h Handover) WithView(v *core.View, now core.Instant) Handover {
 	if h.ID == "" || h.IsOver() || h.calledOff {
 		return h
 	}
-	if op.ID == h.ID && op.State != core.Pending && v.Epoch.Value.Epoch == h.epoch {
+	if op.ID == h.ID && op.State != cluster.Pending && v.Epoch.Value.Epoch == h.epoch {
 		h.calledOff = true
 		return h
 	}
@@ -89,17 +89,17 @@ func (h Handover) WithView(v *core.View, now core.Instant) Handover {
 	return h
 }
 
-func handoverBegins(v *core.View) bool {
+func handoverBegins(v *cluster.View) bool {
 	op := v.Operation.Value
-	return op.State == core.Pending && (op.Kind == core.Switchover || op.Kind == core.Failover) && v.Leader.Exists() &&
+	return op.State == cluster.Pending && (op.Kind == cluster.Switchover || op.Kind == cluster.Failover) && v.Leader.Exists() &&
 		!v.Leader.Value.Released
 }
 
 // passedStages returns how many stages are over.
-func (h Handover) passedStages(v *core.View) int {
+func (h Handover) passedStages(v *cluster.View) int {
 	leader := v.Leader.Value
 	lead := v.Member(leader.Holder).Value
-	open := lead.Status == core.StatusRunning && lead.Role == core.RolePrimary
+	open := lead.Status == cluster.StatusRunning && lead.Role == cluster.RolePrimary
 	switch taken := v.Epoch.Value.Epoch > h.epoch; {
 	case taken && open && !h.isHoldingClients(v):
 		return int(ReleaseClients) + 1
@@ -118,7 +118,7 @@ func (h Handover) passedStages(v *core.View) int {
 }
 
 // isHoldingClients reports whether a pooler holds clients back or is about to do so.
-func (h Handover) isHoldingClients(v *core.View) bool {
+func (h Handover) isHoldingClients(v *cluster.View) bool {
 	return v.Leader.Value.Handover == h.ID ||
-		slices.ContainsFunc(v.Members, func(m core.Versioned[core.Member]) bool { return m.Value.Held == h.ID })
+		slices.ContainsFunc(v.Members, func(m cluster.Versioned[cluster.Member]) bool { return m.Value.Held == h.ID })
 }

@@ -5,7 +5,7 @@ package status
 import (
 	"math"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // The buckets of a Latency. The first bucket ends at firstBucketEnd. Each other bucket ends at 2^¼
@@ -26,7 +26,7 @@ type Latency struct {
 }
 
 // Add counts a call.
-func (l *Latency) Add(took core.Span) {
+func (l *Latency) Add(took cluster.Span) {
 	if l.n >= maxRememberedCalls {
 		l.n = 0
 		for i := range l.counts {
@@ -47,11 +47,11 @@ func (l *Latency) Count() int { return l.n }
 
 // Quantile returns a duration that a share q of the calls did not exceed. It returns 0 if there are
 // no calls.
-func (l *Latency) Quantile(q float64) core.Span {
+func (l *Latency) Quantile(q float64) cluster.Span {
 	rank := int(math.Ceil(q * float64(l.n)))
 	for i, n := range l.counts {
 		if rank -= n; n > 0 && rank <= 0 {
-			return core.Span(firstBucketEnd * math.Exp2(float64(i)/4))
+			return cluster.Span(firstBucketEnd * math.Exp2(float64(i)/4))
 		}
 	}
 	return 0

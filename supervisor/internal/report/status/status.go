@@ -9,6 +9,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
@@ -19,8 +20,8 @@ type Snapshot struct {
 	Cluster, Namespace, Name, Version string
 	// Tick counts the ticks of the loop. At is the time of this tick, on CLOCK_BOOTTIME.
 	Tick uint64
-	At   core.Instant
-	TTL  core.Span
+	At   cluster.Instant
+	TTL  cluster.Span
 	// Wall is the time of this tick by the wall clock, in Unix nanoseconds. It is only shown to
 	// people.
 	Wall int64
@@ -29,7 +30,7 @@ type Snapshot struct {
 	Hold core.Hold
 	// Postgres and View are the latest observations. They are nil before the first observation.
 	Postgres *core.Postgres
-	View     *core.View
+	View     *cluster.View
 	Deadman  core.Deadman
 	Job      *core.Job
 	// Reason says why the core chose the last plan. Plan contains the actions of that plan. Recent
@@ -40,7 +41,7 @@ type Snapshot struct {
 	Plugins []Plugin
 	// DCSSeen is the time of the last answer of the DCS on CLOCK_BOOTTIME. DCSSeenUnix is the same
 	// time in Unix seconds.
-	DCSSeen     core.Instant
+	DCSSeen     cluster.Instant
 	DCSSeenUnix int64
 	// DCSLatency says how long calls to the DCS take.
 	DCSLatency Latency
@@ -53,13 +54,13 @@ type Snapshot struct {
 	// expires.
 	LeaderSuspected bool
 	// LeaderRenewed is when this member last saw a change of the leader record.
-	LeaderRenewed core.Instant
+	LeaderRenewed cluster.Instant
 	// TakenBy is the rule by which this member took its present leadership. It is empty if an earlier
 	// process took the leadership.
-	TakenBy core.RuleID
+	TakenBy cluster.RuleID
 	// RoutedEpoch is the epoch whose primary the routers of this host know. It is 0 if they know no
 	// primary, or if there are no routers.
-	RoutedEpoch core.Epoch
+	RoutedEpoch cluster.Epoch
 	Watchdog    Watchdog
 	// Heard contains the last messages of the other supervisors. Probe contains the answers of
 	// another member's PostgreSQL. Heartbeats counts datagrams.
@@ -70,14 +71,14 @@ type Snapshot struct {
 	Handover Handover
 	// VotedEpoch is the current epoch if this member has voted in it or is about to vote. Such a
 	// member receives no WAL. Otherwise it is 0.
-	VotedEpoch core.Epoch
+	VotedEpoch cluster.Epoch
 	// MaximumLag is how many bytes a standby may be behind the leader and still replace the leader.
 	MaximumLag uint64
 	// Warnings are sentences about this host that somebody should read.
 	Warnings []string
 	// CannotServe is what this member says in core.Member.CannotServe. It is also known without the
 	// DCS.
-	CannotServe core.Defect
+	CannotServe cluster.Defect
 	// CannotFence says why the supervisor has failed to prove that it can fence, and what to change.
 	// It is one of the Warnings, or empty.
 	CannotFence string
@@ -87,7 +88,7 @@ type Snapshot struct {
 
 // LeaderEnd returns the greatest WAL position that the leader is known to have reached, or 0 if
 // none is known.
-func (s *Snapshot) LeaderEnd() core.LSN {
+func (s *Snapshot) LeaderEnd() cluster.LSN {
 	if s.View == nil {
 		return 0
 	}
@@ -101,9 +102,9 @@ func (s *Snapshot) LeaderEnd() core.LSN {
 
 // Cohort returns the cohort of the current epoch. If the cohort has no members, durability is
 // asynchronous.
-func (s *Snapshot) Cohort() core.Cohort {
+func (s *Snapshot) Cohort() cluster.Cohort {
 	if s.View == nil || s.View.Cohort.Value.Epoch != s.View.Epoch.Value.Epoch {
-		return core.Cohort{}
+		return cluster.Cohort{}
 	}
 	return s.View.Cohort.Value
 }
@@ -111,14 +112,14 @@ func (s *Snapshot) Cohort() core.Cohort {
 // Leads reports whether this member was the leader and its PostgreSQL was the primary at the time
 // of the snapshot.
 func (s *Snapshot) Leads() bool {
-	return s.Hold.Valid(s.At) && s.Postgres != nil && s.Postgres.Role == core.RolePrimary && !s.Postgres.FellShort
+	return s.Hold.Valid(s.At) && s.Postgres != nil && s.Postgres.Role == cluster.RolePrimary && !s.Postgres.FellShort
 }
 
 // Decision is one change of the rule that decides.
 type Decision struct {
 	// AtUnixNano is the time by the wall clock. It is only shown to people.
 	AtUnixNano int64
-	Epoch      core.Epoch
+	Epoch      cluster.Epoch
 	Reason     core.Reason
 	Plan       []core.ActionKind
 }
@@ -158,7 +159,7 @@ type Watchdog struct {
 	// is the time when the device resets the host if nobody feeds the device. It is 0 if the device
 	// does not run or was not fed yet.
 	Timeout time.Duration
-	Fires   core.Instant
+	Fires   cluster.Instant
 	// LastReset says why the host booted, as far as the driver knows. It is empty if the driver
 	// does not know.
 	LastReset string
@@ -191,7 +192,7 @@ type Request struct {
 	// DryRun only checks whether a member may be forgotten, or the cluster may be dismantled.
 	DryRun bool
 	// Restart says whose PostgreSQL is to restart.
-	Restart core.RestartRequest
+	Restart cluster.RestartRequest
 	// ScheduledAt is when the switchover or restart is to begin; zero means now. Window is how much
 	// later it may begin.
 	ScheduledAt time.Time
@@ -217,13 +218,13 @@ const (
 // went wrong. If the error contains a *core.Refusal, the request was refused (status code 412).
 // Otherwise the DCS did not store the request (503).
 type Operator interface {
-	Submit(context.Context, Request) (core.Operation, error)
+	Submit(context.Context, Request) (cluster.Operation, error)
 	// PreviewSwitchover returns what a switchover would do, and changes nothing. The error is a
 	// *core.Refusal if another member must be asked.
 	PreviewSwitchover(Request) (core.Forecast, error)
 	// PreviewRestart returns what a restart would do, and changes nothing. The error is a
 	// *core.Refusal if the restart is not possible.
-	PreviewRestart(Request) (core.RollingRestart, error)
+	PreviewRestart(Request) (cluster.RollingRestart, error)
 }
 
 // SettingsChange is a request to change the PostgreSQL parameters for the whole cluster.
@@ -245,5 +246,5 @@ type SettingsChange struct {
 // the new revision, which is pending until the members have checked it. If nothing would change, it
 // returns the revision in force. Its errors are like those of Operator.Submit.
 type SettingsKeeper interface {
-	Change(context.Context, SettingsChange) (core.SettingsRevision, error)
+	Change(context.Context, SettingsChange) (cluster.SettingsRevision, error)
 }

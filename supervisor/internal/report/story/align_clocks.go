@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
@@ -15,7 +15,7 @@ import (
 // leader. The clocks of the hosts differ. All members see at almost the same time that a leader
 // gives up, so this event shows the difference. Otherwise the events of a member move as little as
 // necessary until no effect comes before its cause.
-func alignClocks(all []events.Event, leader core.History) []events.Event {
+func alignClocks(all []events.Event, leader cluster.History) []events.Event {
 	took := timeOf(all, leader.Leader, events.TookOver)
 	opened := timeOf(all, leader.Leader, events.Opened)
 	released := timeOf(all, leader.Leader, events.GaveUp)
@@ -54,12 +54,12 @@ func timeOf(all []events.Event, member string, kind events.Kind) (at time.Time) 
 }
 
 // isCause reports whether an event certainly happened before the takeover.
-func isCause(k events.Kind, cause core.Cause) bool {
+func isCause(k events.Kind, cause cluster.Cause) bool {
 	switch k {
 	case events.Voted, events.GaveUp, events.HandoverRequested:
 		return true
 	case events.PrimaryStopping, events.PrimaryCrashed:
-		return cause != core.CauseLost // a leader that is cut off may end later
+		return cause != cluster.CauseLost // a leader that is cut off may end later
 	}
 	return false
 }

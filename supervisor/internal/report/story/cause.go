@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
@@ -19,7 +19,7 @@ func (c *change) title() string {
 	switch former {
 	case "":
 		title = leader + " became the leader"
-		if c.leader.Cause == core.CauseFirst && newEpochBecause[c.leader.Rule] == "" {
+		if c.leader.Cause == cluster.CauseFirst && newEpochBecause[c.leader.Rule] == "" {
 			return leader + " became the first leader of the cluster"
 		}
 	case leader:
@@ -37,23 +37,23 @@ func (c *change) why(former string) string {
 		return why
 	}
 	switch c.causeOfEnd() {
-	case core.CauseSwitchover, core.CauseFailover:
+	case cluster.CauseSwitchover, cluster.CauseFailover:
 		who := "an operator"
 		if e := c.find("", events.HandoverRequested); e != nil {
 			who = cmp.Or(e.Detail, who)
 		}
-		return fmt.Sprintf("%s asked for a %s", who, map[core.Cause]string{
-			core.CauseSwitchover: "switchover", core.CauseFailover: "failover",
+		return fmt.Sprintf("%s asked for a %s", who, map[cluster.Cause]string{
+			cluster.CauseSwitchover: "switchover", cluster.CauseFailover: "failover",
 		}[c.leader.Cause])
-	case core.CauseRestart:
+	case cluster.CauseRestart:
 		return fmt.Sprintf("PostgreSQL on %s was restarted", former)
-	case core.CauseCrash:
+	case cluster.CauseCrash:
 		return fmt.Sprintf(c.howPostgresEnded(), former)
-	case core.CauseShutdown:
+	case cluster.CauseShutdown:
 		return fmt.Sprintf("%s was shut down", former)
-	case core.CauseGaveUp:
+	case cluster.CauseGaveUp:
 		return fmt.Sprintf("%s gave up the leadership", former)
-	case core.CauseLost:
+	case cluster.CauseLost:
 		return fmt.Sprintf(c.whyLost(), former)
 	}
 	return ""
@@ -61,7 +61,7 @@ func (c *change) why(former string) string {
 
 // newEpochBecause contains the reason for each rule by which a new epoch begins although
 // the cause in the history says something else.
-var newEpochBecause = map[core.RuleID]string{
+var newEpochBecause = map[cluster.RuleID]string{
 	"P-012": recordsLost, "F-023": recordsLost, "M-045": recordsLost, "M-110": recordsLost,
 	"P-016": "a member remembered a later epoch",
 }
@@ -71,18 +71,18 @@ const recordsLost = "the DCS had lost the records of the cluster"
 // causeOfEnd returns why the former leader ended. Usually that is the cause of the new leadership.
 // But there may have been leaders in between that never accepted writes. The cause is then about
 // the last one of them. It is empty if nobody recorded why the former leader ended.
-func (c *change) causeOfEnd() core.Cause {
+func (c *change) causeOfEnd() cluster.Cause {
 	if !c.skipsEpochs() {
 		return c.leader.Cause
 	}
-	cause := core.Cause("")
+	cause := cluster.Cause("")
 	for _, e := range c.events {
 		switch {
 		case e.Epoch != c.former.Epoch+1:
 		case e.Kind == events.GaveUp:
-			return core.Cause(e.Detail)
+			return cluster.Cause(e.Detail)
 		case e.Kind == events.LeaderSuspected, e.Kind == events.LeaseExpired:
-			cause = core.CauseLost
+			cause = cluster.CauseLost
 		}
 	}
 	return cause

@@ -9,16 +9,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
 // Explanation is the story of one change of the leader. Programs must not parse its sentences.
 type Explanation struct {
 	// Epoch is the epoch that began with the change, and At is when its leader accepted writes.
-	Epoch core.Epoch `json:"epoch"`
-	At    time.Time  `json:"at"`
-	Cause core.Cause `json:"cause,omitempty"`
+	Epoch cluster.Epoch `json:"epoch"`
+	At    time.Time     `json:"at"`
+	Cause cluster.Cause `json:"cause,omitempty"`
 	// From is the leader before. It is empty if there was none, or if nobody knows it any more.
 	From    string `json:"from,omitempty"`
 	Leader  string `json:"leader"`

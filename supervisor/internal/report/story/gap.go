@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
@@ -18,7 +18,7 @@ func (c *change) gap() (time.Duration, []Phase, bool) {
 	if samePrimary(c.leader.Rule) {
 		return 0, []Phase{}, true
 	}
-	if slices.Contains([]core.RuleID{"F-022", "F-023"}, c.leader.Rule) {
+	if slices.Contains([]cluster.RuleID{"F-022", "F-023"}, c.leader.Rule) {
 		return 0, nil, false // a primary ran, but nobody knows whether clients found it
 	}
 	took, opened := c.find(c.leader.Leader, events.TookOver), c.find(c.leader.Leader, events.Opened)
@@ -31,7 +31,7 @@ func (c *change) gap() (time.Duration, []Phase, bool) {
 	out := []Phase{
 		{Name: "detect", Text: text}, {Name: "elect", Text: c.describeElection(took.At)}, {Name: "open", Text: "until PostgreSQL was open"},
 	}
-	if c.find(c.former.Leader, events.PrimaryStopping) != nil && c.leader.Cause != core.CauseLost {
+	if c.find(c.former.Leader, events.PrimaryStopping) != nil && c.leader.Cause != cluster.CauseLost {
 		out[0].Name = "stop"
 	}
 	last := began
@@ -76,7 +76,7 @@ func (c *change) endWasCertain(began time.Time) (time.Time, string) {
 		switch {
 		case gaveUp != nil:
 			return gaveUp.At, "until the old primary had ended"
-		case requested != nil && c.leader.Cause == core.CauseFailover:
+		case requested != nil && c.leader.Cause == cluster.CauseFailover:
 			return requested.At, "until an operator asked for the failover"
 		case lost != nil:
 			if first := c.find("", events.Voted); first != nil && lost.At.Sub(first.At) > togetherWithin {
@@ -164,9 +164,9 @@ func formatSeconds(part, whole float64) string {
 }
 
 // samePrimary reports whether a rule begins a new epoch with a primary that is open already.
-func samePrimary(r core.RuleID) bool {
-	return slices.Contains([]core.RuleID{"P-012", "P-016", "F-030"}, r)
+func samePrimary(r cluster.RuleID) bool {
+	return slices.Contains([]cluster.RuleID{"P-012", "P-016", "F-030"}, r)
 }
 
 // electedByBallots reports whether a rule belongs to an election with quorum durability.
-func electedByBallots(r core.RuleID) bool { return strings.HasPrefix(string(r), "R-") }
+func electedByBallots(r cluster.RuleID) bool { return strings.HasPrefix(string(r), "R-") }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
 
@@ -105,8 +105,8 @@ func (c *change) anyMemberMayHaveHadMore() bool {
 // decisiveRule returns the rule that says whether commits may be lost. Usually the new leader took
 // over by this rule. But a leader before it may have lacked WAL and never accepted writes. The rule
 // is empty if nobody recorded how such a leader took over.
-func (c *change) decisiveRule() core.RuleID {
-	keepsCommits := func(r core.RuleID) bool { return slices.Contains([]core.RuleID{"R-160", "R-260", "V-190"}, r) }
+func (c *change) decisiveRule() cluster.RuleID {
+	keepsCommits := func(r cluster.RuleID) bool { return slices.Contains([]cluster.RuleID{"R-160", "R-260", "V-190"}, r) }
 	if !c.skipsEpochs() || !keepsCommits(c.leader.Rule) {
 		return c.leader.Rule
 	}
@@ -115,7 +115,7 @@ func (c *change) decisiveRule() core.RuleID {
 		if i < 0 {
 			return ""
 		}
-		if rule := core.RuleID(c.events[i].Detail); !keepsCommits(rule) {
+		if rule := cluster.RuleID(c.events[i].Detail); !keepsCommits(rule) {
 			return rule
 		}
 	}

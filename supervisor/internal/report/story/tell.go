@@ -7,20 +7,20 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // Tell returns the story of the change with which an epoch began, or of the last change if the
 // epoch is 0. It returns false if the history does not have this epoch.
-func Tell(s *status.Snapshot, records []events.Record, epoch core.Epoch) (Explanation, bool) {
+func Tell(s *status.Snapshot, records []events.Record, epoch cluster.Epoch) (Explanation, bool) {
 	if s == nil || s.View == nil || len(s.View.History) == 0 {
 		return Explanation{}, false
 	}
 	history := s.View.History
 	epoch = cmp.Or(epoch, history[len(history)-1].Value.Epoch)
-	i := slices.IndexFunc(history, func(h core.Versioned[core.History]) bool { return h.Value.Epoch == epoch })
+	i := slices.IndexFunc(history, func(h cluster.Versioned[cluster.History]) bool { return h.Value.Epoch == epoch })
 	if i < 0 {
 		return Explanation{}, false
 	}
@@ -38,7 +38,7 @@ type change struct {
 	records []events.Record
 	// leader is the leadership that began, and former is the one before. The latter is zero if the
 	// history does not have it. isLast says that no later leadership has begun.
-	leader, former core.History
+	leader, former cluster.History
 	isLast         bool
 	// events are those of this change, with corrected clocks, in their order.
 	events []events.Event
@@ -93,7 +93,7 @@ func (c *change) isLater(e events.Event, all []events.Event) bool {
 
 // isRequested reports whether an operator asked for the change.
 func (c *change) isRequested() bool {
-	return c.leader.Cause == core.CauseSwitchover || c.leader.Cause == core.CauseFailover
+	return c.leader.Cause == cluster.CauseSwitchover || c.leader.Cause == cluster.CauseFailover
 }
 
 // find returns the first event of a kind that a member recorded. If the name is empty, every member

@@ -9,43 +9,43 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // RevisionOf returns the revision of a key. It returns 0 if the key does not exist.
-func RevisionOf(v *core.View, key string) core.Revision {
+func RevisionOf(v *cluster.View, key string) cluster.Revision {
 	switch key {
-	case core.KeyIdentity:
+	case cluster.KeyIdentity:
 		return v.Identity.Rev
-	case core.KeyConfig:
+	case cluster.KeyConfig:
 		return v.Config.Rev
-	case core.KeyEpoch:
+	case cluster.KeyEpoch:
 		return v.Epoch.Rev
-	case core.KeyLeader:
+	case cluster.KeyLeader:
 		return v.Leader.Rev
-	case core.KeyCohort:
+	case cluster.KeyCohort:
 		return v.Cohort.Rev
-	case core.KeyOperation:
+	case cluster.KeyOperation:
 		return v.Operation.Rev
-	case core.KeyReinits:
+	case cluster.KeyReinits:
 		return v.Reinits.Rev
-	case core.KeyRestart:
+	case cluster.KeyRestart:
 		return v.Restart.Rev
-	case core.KeySchedule:
+	case cluster.KeySchedule:
 		return v.Schedule.Rev
-	case core.KeyPast:
+	case cluster.KeyPast:
 		return v.Past.Rev
-	case core.KeySettings:
+	case cluster.KeySettings:
 		return v.Settings.Rev
 	}
-	if name, ok := strings.CutPrefix(key, core.KeyMembers); ok {
+	if name, ok := strings.CutPrefix(key, cluster.KeyMembers); ok {
 		return v.Member(name).Rev
 	}
-	if name, ok := strings.CutPrefix(key, core.KeyBallots); ok {
+	if name, ok := strings.CutPrefix(key, cluster.KeyBallots); ok {
 		return v.Ballot(name).Rev
 	}
 	for _, h := range v.History {
-		if core.KeyOfHistory(h.Value.Epoch) == key {
+		if cluster.KeyOfHistory(h.Value.Epoch) == key {
 			return h.Rev
 		}
 	}
@@ -54,37 +54,37 @@ func RevisionOf(v *core.View, key string) core.Revision {
 
 // PutRecord writes a record into a view, with the revision of the view. A deleted record, which is
 // nil, stays in the view.
-func PutRecord(v *core.View, r core.Record) {
+func PutRecord(v *cluster.View, r cluster.Record) {
 	rev := v.Revision
 	switch x := r.(type) {
-	case core.Identity:
+	case cluster.Identity:
 		v.Identity = versioned(x, rev)
-	case core.Config:
+	case cluster.Config:
 		v.Config = versioned(x, rev)
-	case core.EpochRecord:
+	case cluster.EpochRecord:
 		v.Epoch = versioned(x, rev)
-	case core.Leader:
+	case cluster.Leader:
 		v.Leader = versioned(x, rev)
-	case core.Cohort:
+	case cluster.Cohort:
 		v.Cohort = versioned(x, rev)
-	case core.Operation:
+	case cluster.Operation:
 		v.Operation = versioned(x, rev)
-	case core.Reinits:
+	case cluster.Reinits:
 		v.Reinits = versioned(x, rev)
-	case core.PastOperations:
+	case cluster.PastOperations:
 		v.Past = versioned(x, rev)
-	case core.Schedule:
+	case cluster.Schedule:
 		v.Schedule = versioned(x, rev)
-	case core.ClusterSettings:
+	case cluster.ClusterSettings:
 		v.Settings = versioned(x, rev)
-	case core.RollingRestart:
+	case cluster.RollingRestart:
 		v.Restart = versioned(x, rev)
-	case core.History:
+	case cluster.History:
 		v.History = append(slices.Clone(v.History), versioned(x, rev))
-	case core.Ballot:
-		v.Ballots = putByName(v.Ballots, versioned(x, rev), func(b core.Ballot) string { return b.Name })
-	case core.Member:
-		v.Members = putByName(v.Members, versioned(x, rev), func(m core.Member) string { return m.Name })
+	case cluster.Ballot:
+		v.Ballots = putByName(v.Ballots, versioned(x, rev), func(b cluster.Ballot) string { return b.Name })
+	case cluster.Member:
+		v.Members = putByName(v.Members, versioned(x, rev), func(m cluster.Member) string { return m.Name })
 	case nil:
 	default:
 		panic(fmt.Sprintf("unknown record %T", r))
@@ -93,11 +93,11 @@ func PutRecord(v *core.View, r core.Record) {
 
 // putByName returns a copy of a list, which is sorted by name, with a new or changed record.
 func putByName[T any](
-	list []core.Versioned[T], record core.Versioned[T], nameOf func(T) string,
-) []core.Versioned[T] {
+	list []cluster.Versioned[T], record cluster.Versioned[T], nameOf func(T) string,
+) []cluster.Versioned[T] {
 	list = slices.Clone(list)
 	i, found := slices.BinarySearchFunc(list, nameOf(record.Value),
-		func(e core.Versioned[T], name string) int { return strings.Compare(nameOf(e.Value), name) })
+		func(e cluster.Versioned[T], name string) int { return strings.Compare(nameOf(e.Value), name) })
 	if !found {
 		return slices.Insert(list, i, record)
 	}
@@ -105,6 +105,6 @@ func putByName[T any](
 	return list
 }
 
-func versioned[T any](value T, rev core.Revision) core.Versioned[T] {
-	return core.Versioned[T]{Value: value, Rev: rev}
+func versioned[T any](value T, rev cluster.Revision) cluster.Versioned[T] {
+	return cluster.Versioned[T]{Value: value, Rev: rev}
 }

@@ -5,7 +5,7 @@ package modelcheck
 import (
 	"fmt"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // ledger contains the commits that were acknowledged to clients, and how much of the search bounds
@@ -18,7 +18,7 @@ type ledger struct {
 	opened [maxOpened]primaryOpening
 	// lossyEpoch is the epoch in which an operator accepts that commits are lost. It is 0 if there
 	// is none.
-	lossyEpoch core.Epoch
+	lossyEpoch cluster.Epoch
 
 	commits, crashes, lost, renewals, deadlines, absences, votes, repairs, suspicions, returns, closed uint8
 }
@@ -30,7 +30,7 @@ const (
 )
 
 // ackedBefore returns the commits that were acknowledged in earlier epochs.
-func (l *ledger) ackedBefore(e core.Epoch) uint8 {
+func (l *ledger) ackedBefore(e cluster.Epoch) uint8 {
 	var set uint8
 	for _, acked := range l.acked[:e] {
 		set |= acked
@@ -41,15 +41,15 @@ func (l *ledger) ackedBefore(e core.Epoch) uint8 {
 // primaryOpening describes a primary at the moment when it opened for writes. An entry with epoch 0
 // is empty.
 type primaryOpening struct {
-	epoch    core.Epoch
-	timeline core.Timeline
+	epoch    cluster.Epoch
+	timeline cluster.Timeline
 	node     uint8
 	had      uint8
 }
 
 // noteOpening records that a primary opens on a timeline. It returns the invariant that this
 // violates, if any.
-func (l *ledger) noteOpening(e core.Epoch, i int, w wal, tl core.Timeline) string {
+func (l *ledger) noteOpening(e cluster.Epoch, i int, w wal, tl cluster.Timeline) string {
 	had := w.commits()
 	for _, o := range l.opened {
 		if o.epoch == e && int(o.node) != i {
@@ -75,7 +75,7 @@ func (l *ledger) noteOpening(e core.Epoch, i int, w wal, tl core.Timeline) strin
 // isLossAccepted reports whether an operator accepted the loss of the commits that were
 // acknowledged in an epoch. This is so if another node has opened in a later epoch by a forced
 // failover.
-func (l *ledger) isLossAccepted(e core.Epoch) bool {
+func (l *ledger) isLossAccepted(e cluster.Epoch) bool {
 	for _, o := range l.opened {
 		if o.epoch != 0 && o.epoch == l.lossyEpoch {
 			return e < l.lossyEpoch
@@ -86,7 +86,7 @@ func (l *ledger) isLossAccepted(e core.Epoch) bool {
 
 // noteAcknowledged records commits that a node may have acknowledged in its epoch. It returns the
 // invariant that this violates, if any.
-func (l *ledger) noteAcknowledged(e core.Epoch, i int, set uint8) string {
+func (l *ledger) noteAcknowledged(e cluster.Epoch, i int, set uint8) string {
 	if l.isLossAccepted(e) {
 		return ""
 	}

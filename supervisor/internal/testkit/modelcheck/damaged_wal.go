@@ -2,7 +2,10 @@
 
 package modelcheck
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+)
 
 // unreadable returns an initial state in which B has acknowledged a commit of A, and cannot replay
 // it. The other receivers have the commit intact. Both standbys have voted, and B has taken over.
@@ -40,7 +43,7 @@ var lostTail = scriptedStart((*model).steadyWorld, func(p *player) {
 // ignoresClaim promotes PostgreSQL without the position that won the election.
 func ignoresClaim() Mutant {
 	return Mutant{Decided: changeActions(func(a core.Action) []core.Action {
-		a.Elected = core.Position{}
+		a.Elected = cluster.Position{}
 		return []core.Action{a}
 	})}
 }
@@ -55,7 +58,7 @@ func hidesShortTimeline() Mutant {
 // trustsFiles does not notice that the WAL ends earlier than it did.
 func trustsFiles() Mutant {
 	return Mutant{Decided: func(_ core.State, _ core.Observation, s *core.State, plan core.Plan) core.Plan {
-		s.Reached = core.Position{}
+		s.Reached = cluster.Position{}
 		return plan
 	}}
 }

@@ -5,6 +5,7 @@ package modelcheck
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -123,9 +124,9 @@ func (m *model) mayApply(w *world, of id) bool {
 	c := m.commits.get(of)
 	for _, x := range c.Writes {
 		switch r := x.Record.(type) {
-		case core.EpochRecord:
+		case cluster.EpochRecord:
 			return r.Epoch <= m.bounds.Epochs
-		case core.Ballot:
+		case cluster.Ballot:
 			return int(m.ledgers[w.ledger].votes) < m.bounds.Votes
 		}
 	}
@@ -342,14 +343,14 @@ func (m *model) applyCommit(w *world, of id) string {
 	old := m.stores.get(w.store)
 	for _, x := range c.Writes {
 		switch r := x.Record.(type) {
-		case core.EpochRecord:
+		case cluster.EpochRecord:
 			if r.Epoch != old.epoch.Value.Epoch+1 {
 				return "I4: an epoch was left out or began twice"
 			}
-			if op := old.operation.Value; op.State == core.Pending && op.Force && op.To == c.Leader().Holder {
+			if op := old.operation.Value; op.State == cluster.Pending && op.Force && op.To == c.Leader().Holder {
 				m.updateLedger(w, func(l *ledger) { l.lossyEpoch = r.Epoch })
 			}
-		case core.Ballot:
+		case cluster.Ballot:
 			m.updateLedger(w, func(l *ledger) { l.votes++ })
 		}
 	}

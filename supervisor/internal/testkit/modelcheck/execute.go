@@ -5,6 +5,7 @@ package modelcheck
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -60,7 +61,7 @@ func (t *nodeRun) startJob(j job) {
 func (t *nodeRun) sendCommit(c core.Commit) {
 	switch c.Purpose {
 	case core.CommitMember:
-		t.publishMember(c.Writes[0].Record.(core.Member))
+		t.publishMember(c.Writes[0].Record.(cluster.Member))
 		return
 	case core.CommitRecord:
 		t.records = []core.Commit{c}
@@ -77,7 +78,7 @@ func (t *nodeRun) sendCommit(c core.Commit) {
 func withoutCounters(c core.Commit) core.Commit {
 	c.Writes = slices.Clone(c.Writes)
 	for i, w := range c.Writes {
-		if l, ok := w.Record.(core.Leader); ok {
+		if l, ok := w.Record.(cluster.Leader); ok {
 			l.Renewal = min(l.Renewal, 2)
 			c.Writes[i].Record = l
 		}
@@ -87,7 +88,7 @@ func withoutCounters(c core.Commit) core.Commit {
 
 // publishMember writes the member record if something has changed that other members look at. It
 // also writes the record if the last sign of life is old.
-func (t *nodeRun) publishMember(r core.Member) {
+func (t *nodeRun) publishMember(r cluster.Member) {
 	n := t.node
 	at := r.LSN
 	r.Beat, r.Message, r.Job, r.ElectionEpoch, r.Streaming, r.LSN, r.Replayed = 0, "", "", 0, false, 0, 0
@@ -98,7 +99,7 @@ func (t *nodeRun) publishMember(r core.Member) {
 	if to == n.published && !silent {
 		return
 	}
-	n.published, n.publishedLSN = to, at*core.LSN(t.bounds.Disks)
+	n.published, n.publishedLSN = to, at*cluster.LSN(t.bounds.Disks)
 	if silent {
 		n.state.Members = slices.Clone(n.state.Members)
 		n.state.Members[i].At = fresh

@@ -5,7 +5,7 @@ package modelcheck
 import (
 	"fmt"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // The nodes, by their names.
@@ -24,7 +24,7 @@ func (m *model) initialWorld() world {
 		strays:  m.strays.idOf(nil),
 		ledger:  m.ledgerOf(ledger{}),
 	}
-	none := m.members.idOf(core.Member{})
+	none := m.members.idOf(cluster.Member{})
 	for i := range m.bounds.Nodes {
 		n := node{self: i, published: none}
 		n.pg = postgres{running: true, primary: i == a, pid: 1, wal: openingRecord(1, a), upstream: nobody}
@@ -295,7 +295,7 @@ var pausedHostReset = scriptedStart(pausedWithoutServer, func(p *player) {
 // B has taken over and does not know it yet. B has a higher setting than the configuration asks
 // for.
 var lowering = scriptedStart(
-	steadyWithOperation(core.Operation{Kind: core.Switchover, From: "A", To: "B"}),
+	steadyWithOperation(cluster.Operation{Kind: cluster.Switchover, From: "A", To: "B"}),
 	func(p *player) {
 		p.updateNode(p.w, b, func(n *node) { n.pg.hasHigherSettings = true })
 		p.do(evView, a)

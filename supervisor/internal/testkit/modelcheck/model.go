@@ -5,6 +5,7 @@ package modelcheck
 import (
 	"fmt"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -14,7 +15,7 @@ type Bounds struct {
 	// asks for. MinSync is the minimum of that number.
 	Nodes, K, MinSync int
 	// Epochs is the last epoch that may begin.
-	Epochs core.Epoch
+	Epochs cluster.Epoch
 	// Commits is the number of commits of clients.
 	Commits int
 	// Crashes is how often a supervisor, a PostgreSQL or a host may crash.
@@ -66,8 +67,8 @@ type model struct {
 	nodes   *pool[node]
 	stores  *pool[store]
 	commits *pool[core.Commit]
-	members *pool[core.Member]
-	history *pool[[]core.History]
+	members *pool[cluster.Member]
+	history *pool[[]cluster.History]
 	strays  *pool[[]id]
 
 	ledgers   []ledger
@@ -81,16 +82,16 @@ func newModel(b Bounds, mu Mutant) *model {
 	m := &model{
 		bounds: b, mutant: mu,
 		nodes: newPool[node](), stores: newPool[store](), commits: newPool[core.Commit](),
-		members: newPool[core.Member](),
-		history: newPool[[]core.History](), strays: newPool[[]id](), ledgerIDs: map[ledger]id{},
+		members: newPool[cluster.Member](),
+		history: newPool[[]cluster.History](), strays: newPool[[]id](), ledgerIDs: map[ledger]id{},
 		steps: map[stepKey]stepResult{}, locals: map[localKey]id{},
 	}
 	for i := range b.Nodes {
 		m.policies[i] = core.Policy{
 			Self: core.Self{Name: names[i], Instance: "i-" + names[i], Host: names[i], Port: 5432, Priority: 1},
-			TTL:  ttl, DriftPPM: 10_000, SuspectAfter: 800 * core.Millisecond,
+			TTL:  ttl, DriftPPM: 10_000, SuspectAfter: 800 * cluster.Millisecond,
 			Quorum: true, SyncStandbys: b.K, MinSync: b.MinSync,
-			MaximumLag: 1 << 20, StopPatience: 2 * core.Second, StartTimeout: 60 * core.Second, Reclone: true,
+			MaximumLag: 1 << 20, StopPatience: 2 * cluster.Second, StartTimeout: 60 * cluster.Second, Reclone: true,
 			PreferOtherZone: b.Zones,
 		}
 		if b.Zones {

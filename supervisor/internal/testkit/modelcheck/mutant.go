@@ -5,6 +5,7 @@ package modelcheck
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -47,7 +48,7 @@ func dropCompares(
 	return changeActions(func(a core.Action) []core.Action {
 		if a.Kind == core.ActCommit && a.Commit.Purpose == purpose {
 			c := *a.Commit
-			c.Compares = slices.DeleteFunc(slices.Clone(c.Compares), func(c core.Compare) bool { return drop(c.Key) })
+			c.Compares = slices.DeleteFunc(slices.Clone(c.Compares), func(c cluster.Compare) bool { return drop(c.Key) })
 			a.Commit = &c
 		}
 		return []core.Action{a}
@@ -122,7 +123,7 @@ func acceptsMissingBallot() Mutant {
 				v.Leader.Value.Holder == names[i] {
 				continue
 			}
-			b.Value = core.Ballot{Name: names[i], Epoch: v.Epoch.Value.Epoch, Timeline: 1, LSN: 1}
+			b.Value = cluster.Ballot{Name: names[i], Epoch: v.Epoch.Value.Epoch, Timeline: 1, LSN: 1}
 			v.Ballots = append(v.Ballots, b)
 			break
 		}
@@ -156,7 +157,7 @@ func forgetsLoss() Mutant {
 // forgetsAge lets a member vote although its disk was replaced by an older copy.
 func forgetsAge() Mutant {
 	return Mutant{Decided: func(_ core.State, _ core.Observation, s *core.State, plan core.Plan) core.Plan {
-		s.MustReach, s.Reached, s.Held = core.Position{}, core.Position{}, core.Position{}
+		s.MustReach, s.Reached, s.Held = cluster.Position{}, cluster.Position{}, cluster.Position{}
 		return plan
 	}}
 }
@@ -195,7 +196,7 @@ func recordFirst() Mutant {
 		}
 		self := before.Hold.Record.Holder
 		return changeActions(func(a core.Action) []core.Action {
-			if a.Kind != core.ActApply || o.Postgres.Role != core.RolePrimary ||
+			if a.Kind != core.ActApply || o.Postgres.Role != cluster.RolePrimary ||
 				len(a.Sync.Names)+1 >= len(before.Cohort.Members) {
 				return []core.Action{a}
 			}
@@ -203,12 +204,12 @@ func recordFirst() Mutant {
 			slices.Sort(ms)
 			return []core.Action{{Kind: core.ActCommit, Epoch: a.Epoch, Commit: &core.Commit{
 				Purpose: core.CommitCohort,
-				Compares: []core.Compare{
-					{Key: core.KeyEpoch, Rev: before.Hold.EpochRev},
-					{Key: core.KeyCohort, Rev: o.View.Cohort.Rev},
+				Compares: []cluster.Compare{
+					{Key: cluster.KeyEpoch, Rev: before.Hold.EpochRev},
+					{Key: cluster.KeyCohort, Rev: o.View.Cohort.Rev},
 				},
-				Writes: []core.Write{
-					{Key: core.KeyCohort, Record: core.Cohort{Epoch: before.Hold.Epoch, Members: ms, K: a.Sync.K}},
+				Writes: []cluster.Write{
+					{Key: cluster.KeyCohort, Record: cluster.Cohort{Epoch: before.Hold.Epoch, Members: ms, K: a.Sync.K}},
 				},
 			}}}
 		})(before, o, nil, plan)
@@ -243,7 +244,7 @@ func followsEarly() Mutant {
 	return Mutant{Decided: func(_ core.State, _ core.Observation, s *core.State, plan core.Plan) core.Plan {
 		for _, a := range plan {
 			if a.Kind == core.ActCommit && a.Commit.Purpose == core.CommitBallot &&
-				a.Commit.Writes[0].Record.(core.Ballot).Withdrawn {
+				a.Commit.Writes[0].Record.(cluster.Ballot).Withdrawn {
 				s.Voted, s.VotedRev, s.Detached, s.VotedAt = 0, 0, 0, 0
 			}
 		}
@@ -255,7 +256,7 @@ func followsEarly() Mutant {
 func opensFirst() Mutant {
 	return Mutant{Decided: func(_ core.State, o core.Observation, s *core.State, plan core.Plan) core.Plan {
 		return changeActions(func(a core.Action) []core.Action {
-			leads := s.Hold.Epoch != 0 && o.Postgres.Role == core.RoleStandby && o.Postgres.Status == core.StatusRunning
+			leads := s.Hold.Epoch != 0 && o.Postgres.Role == cluster.RoleStandby && o.Postgres.Status == cluster.StatusRunning
 			switch {
 			case leads && a.Kind == core.ActApply:
 				s.Promoted, s.PromotedPID, s.Writable = s.Hold.Epoch, o.Postgres.PostmasterPID, true
@@ -271,7 +272,7 @@ func opensFirst() Mutant {
 // assumesForce treats every failover as one in which the operator accepts a loss.
 func assumesForce() Mutant {
 	return Mutant{Observe: func(_ *node, o *core.Observation) {
-		if o.View != nil && o.View.Operation.Value.Kind == core.Failover {
+		if o.View != nil && o.View.Operation.Value.Kind == cluster.Failover {
 			v := *o.View
 			v.Operation.Value.Force = true
 			o.View = &v
@@ -282,7 +283,7 @@ func assumesForce() Mutant {
 // forgetsSent loses the memory of a cohort record that may still be applied.
 func forgetsSent() Mutant {
 	return Mutant{Decided: func(_ core.State, _ core.Observation, s *core.State, plan core.Plan) core.Plan {
-		s.CohortSent = core.Cohort{}
+		s.CohortSent = cluster.Cohort{}
 		return plan
 	}}
 }
@@ -306,7 +307,7 @@ func countsAsAlone() Mutant {
 			return
 		}
 		pg := *o.Postgres
-		pg.Status, pg.Upstream, pg.Timeline, pg.LSN = core.StatusStarting, "", n.pg.wal.timeline(), n.pg.wal.end()
+		pg.Status, pg.Upstream, pg.Timeline, pg.LSN = cluster.StatusStarting, "", n.pg.wal.timeline(), n.pg.wal.end()
 		o.Postgres = &pg
 		if n.job.kind == core.ActDetach && n.state.Detached == 0 {
 			pretendJobDone(n, o)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -21,7 +22,7 @@ func mutants() []struct {
 } {
 	elect := Bounds{Nodes: 3, K: 1, Epochs: 2, Commits: 1, Votes: 2, Suspicions: 2}
 	with := func(change func(*Bounds)) Bounds { x := elect; change(&x); return x }
-	epochOf := func(key string) bool { return key == core.KeyEpoch }
+	epochOf := func(key string) bool { return key == cluster.KeyEpoch }
 	return []struct {
 		name   string
 		mutant Mutant
@@ -51,9 +52,9 @@ func mutants() []struct {
 		{"files that have lost WAL are trusted", trustsFiles(), lostTail,
 			with(func(b *Bounds) { b.LostTail, b.Suspicions = true, 1 }), "I2"},
 		// Mistakes in the implementation.
-		{"a takeover does not compare the cohort", Mutant{Decided: dropCompares(core.CommitLeader, func(k string) bool { return k == core.KeyCohort })}, withoutC,
+		{"a takeover does not compare the cohort", Mutant{Decided: dropCompares(core.CommitLeader, func(k string) bool { return k == cluster.KeyCohort })}, withoutC,
 			with(func(b *Bounds) { b.Votes, b.Suspicions = 1, 0 }), "I"},
-		{"a takeover does not compare the ballots", Mutant{Decided: dropCompares(core.CommitLeader, func(k string) bool { return strings.HasPrefix(k, core.KeyBallots) })},
+		{"a takeover does not compare the ballots", Mutant{Decided: dropCompares(core.CommitLeader, func(k string) bool { return strings.HasPrefix(k, cluster.KeyBallots) })},
 			scriptedStart((*model).steadyWorld, func(p *player) { p.castBallot(b) }),
 			with(func(b *Bounds) { b.Suspicions, b.Returns = 1, 1 }), "I"},
 		// A takeover also writes the cohort. So a former leader cannot change the cohort, because
@@ -74,7 +75,7 @@ func mutants() []struct {
 		{"opens before it knows whom to wait for", opensFirst(), (*model).steadyWorld, elect, "I3"},
 		{"an older disk votes", forgetsAge(), olderDisk, with(func(b *Bounds) { b.Disks, b.Suspicions = 1, 3 }), "I2"},
 		{"a failover is taken for a forced one", assumesForce(),
-			steadyWithOperation(core.Operation{Kind: core.Failover, To: "B"}), elect, "I"},
+			steadyWithOperation(cluster.Operation{Kind: cluster.Failover, To: "B"}), elect, "I"},
 		{"a cohort under way is forgotten", forgetsSent(), (*model).steadyWorld,
 			with(func(b *Bounds) { b.Epochs, b.Absences, b.Suspicions = 1, 1, 0 }), "I3"},
 		{"a standby that accepts no connections counts as detached", countsAsAlone(),

@@ -5,6 +5,7 @@ package modelcheck
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -31,7 +32,7 @@ type node struct {
 	// published is the member record without its position. publishedLSN is the position in the
 	// record. Nothing in this model looks at the positions of other members.
 	published    id
-	publishedLSN core.LSN
+	publishedLSN cluster.LSN
 	// leaderSilent says that the node has heard nothing from the leader for a long time, neither
 	// from its supervisor nor from its PostgreSQL. With Bounds.Stalled, it says that the node has
 	// heard that the leader's disk hangs, and with Bounds.Gone that the leader's PostgreSQL is gone.
@@ -49,16 +50,16 @@ type lane struct {
 	commit id
 	// applied says that the store has applied the commit at revision rev. The answer is under way.
 	applied bool
-	rev     core.Revision
+	rev     cluster.Revision
 }
 
 // job is a call of the PostgreSQL plugin that is under way. kind is empty if there is none.
 type job struct {
 	kind     core.ActionKind
-	epoch    core.Epoch
+	epoch    cluster.Epoch
 	peer     int
-	timeline core.Timeline
-	claim    core.LSN
+	timeline cluster.Timeline
+	claim    cluster.LSN
 	names    string
 	settles  bool
 	leads    bool

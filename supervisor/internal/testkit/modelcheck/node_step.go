@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -85,12 +86,12 @@ func (m *model) stepNode(w *world, i int, in input) []string {
 // exists.
 func (m *model) writeHistory(w *world, c core.Commit) bool {
 	s := m.stores.get(w.store)
-	if c.Compares[0] != (core.Compare{Key: core.KeyEpoch, Rev: s.epoch.Rev}) {
+	if c.Compares[0] != (cluster.Compare{Key: cluster.KeyEpoch, Rev: s.epoch.Rev}) {
 		return false
 	}
-	h := c.Writes[0].Record.(core.History)
+	h := c.Writes[0].Record.(cluster.History)
 	have := *m.history.get(w.history)
-	if slices.ContainsFunc(have, func(x core.History) bool { return x.Epoch == h.Epoch }) {
+	if slices.ContainsFunc(have, func(x cluster.History) bool { return x.Epoch == h.Epoch }) {
 		return false
 	}
 	h.Lineage, h.Rule, h.Reason, h.At = "", "", "", 0
@@ -229,7 +230,7 @@ func (t *nodeRun) tick() {
 	o.Finished, o.Committed = nil, nil
 	n.state = canonicalState(s)
 	if !t.bounds.LostTail { // it only repeats the position then
-		n.state.Reached = core.Position{}
+		n.state.Reached = cluster.Position{}
 	}
 	if n.pg.hasHigherSettings { // the core needs the cause to decide about a restart before PostgreSQL opens
 		n.state.TakenFor = s.TakenFor
@@ -265,7 +266,7 @@ func (t *nodeRun) updateObservation(p core.Policy) {
 	o.Postgres = n.pg.pluginReport(silent)
 	o.SelfTest = core.SelfTest{At: now, PostmasterPID: o.Postgres.PostmasterPID}
 	if t.bounds.Defective.has(n.self) {
-		o.SelfTest.Defect, o.SelfTest.RestartCures = core.Defect{Cause: core.DefectLogin}, true
+		o.SelfTest.Defect, o.SelfTest.RestartCures = cluster.Defect{Cause: cluster.DefectLogin}, true
 	}
 	o.Job, o.View, o.Heard, o.Probe = nil, nil, nil, core.Probe{}
 	if n.job.kind != "" {
@@ -285,15 +286,15 @@ func (t *nodeRun) updateObservation(p core.Policy) {
 	case !silent:
 		o.Probe.AnsweredAt, beat.Open, beat.Stalled = now, true, n.leaderSilent
 	case t.bounds.Gone:
-		o.Probe.AnsweredAt, beat.Gone = now-core.Instant(core.Second), true
+		o.Probe.AnsweredAt, beat.Gone = now-cluster.Instant(cluster.Second), true
 	default:
 		return
 	}
 	o.Heard = []core.Heard{{Name: leader, At: now, Heartbeat: beat}}
 }
 
-func (t *nodeRun) memberRecords() []core.Versioned[core.Member] {
-	var out []core.Versioned[core.Member]
+func (t *nodeRun) memberRecords() []cluster.Versioned[cluster.Member] {
+	var out []cluster.Versioned[cluster.Member]
 	for j := range t.bounds.Nodes {
 		of := t.key.published[j]
 		if j == t.node.self {
@@ -304,7 +305,7 @@ func (t *nodeRun) memberRecords() []core.Versioned[core.Member] {
 			r.LSN, r.Replayed = t.node.publishedLSN, t.node.publishedLSN
 		}
 		if r.Name != "" {
-			out = append(out, core.Versioned[core.Member]{Value: r, Rev: 1})
+			out = append(out, cluster.Versioned[cluster.Member]{Value: r, Rev: 1})
 		}
 	}
 	return out

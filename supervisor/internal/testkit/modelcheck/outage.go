@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcsmodel"
 )
@@ -18,7 +19,7 @@ import (
 // step, up to a number of events.
 
 const (
-	outageStep  = 500 * core.Millisecond
+	outageStep  = 500 * cluster.Millisecond
 	outageNodes = 3
 )
 
@@ -31,7 +32,7 @@ var clockRates = [outageNodes]int64{-5_000, 5_000, 0}
 type member struct {
 	State core.State
 	// View is the DCS as the member last read it. The revision is 0 if this process has not read it.
-	View      core.View
+	View      cluster.View
 	Heard     []core.Heard
 	Finished  []core.Finished
 	Committed []core.Committed
@@ -48,14 +49,14 @@ type member struct {
 	Running, Primary, WasOpen bool
 	PID                       int
 	Upstream                  string
-	Timeline                  core.Timeline
-	Armed                     core.Instant
+	Timeline                  cluster.Timeline
+	Armed                     cluster.Instant
 }
 
 // outage is a world of this search.
 type outage struct {
 	Step    int
-	Store   core.View
+	Store   cluster.View
 	Members [outageNodes]member
 	// Left is how many events may still happen.
 	Left int
@@ -68,9 +69,9 @@ type outageSearch struct {
 }
 
 // clock returns the time that the clock of a member shows.
-func (w *outage) clock(i int) core.Instant {
+func (w *outage) clock(i int) cluster.Instant {
 	passed := int64(w.Step) * int64(outageStep) / 1_000_000 * (1_000_000 + clockRates[i])
-	return core.Instant(100*core.Second) + core.Instant(passed)
+	return cluster.Instant(100*cluster.Second) + cluster.Instant(passed)
 }
 
 // clone returns a copy that shares nothing that changes.
@@ -264,15 +265,15 @@ func (m *member) kill() {
 func (w *outage) report(i int) *core.Postgres {
 	m := &w.Members[i]
 	pg := &core.Postgres{
-		At: w.clock(i), Status: core.StatusRunning, Role: core.RoleStandby, Empty: !m.Running, SystemID: systemID,
+		At: w.clock(i), Status: cluster.StatusRunning, Role: cluster.RoleStandby, Empty: !m.Running, SystemID: systemID,
 		Timeline: m.Timeline, LSN: 100, Replayed: 100, PostmasterPID: m.PID, Launched: m.Running, Upstream: m.Upstream,
 		Checkpointed: true, SyncSettled: true,
 	}
 	if m.Primary || m.WasOpen {
-		pg.Role = core.RolePrimary
+		pg.Role = cluster.RolePrimary
 	}
 	if !m.Running {
-		pg.Status = core.StatusStopped
+		pg.Status = cluster.StatusStopped
 		return pg
 	}
 	if up := indexOf(m.Upstream); up >= 0 && w.Members[up].Primary && w.linked(i, up) {
@@ -288,8 +289,8 @@ func outagePolicy(i, boots int) core.Policy {
 			Name: names[i], Instance: "i-" + names[i], Token: fmt.Sprintf("t-%s%d", names[i], boots), Host: names[i],
 			Port: 5432, Priority: 1,
 		},
-		TTL: ttl, DriftPPM: 10_000, Failsafe: true, MaximumLag: 1 << 20, StopPatience: 2 * core.Second,
-		StartTimeout: 60 * core.Second, Reclone: true,
+		TTL: ttl, DriftPPM: 10_000, Failsafe: true, MaximumLag: 1 << 20, StopPatience: 2 * cluster.Second,
+		StartTimeout: 60 * cluster.Second, Reclone: true,
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcsmodel"
 )
@@ -32,7 +33,7 @@ var outageEvents = []outageEvent{
 		if s.mutant.Restart != nil {
 			s.mutant.Restart(&d)
 		}
-		m.State, m.View, m.Heard, m.Started = core.State{Durable: d}, core.View{}, nil, true
+		m.State, m.View, m.Heard, m.Started = core.State{Durable: d}, cluster.View{}, nil, true
 		return true
 	}},
 	{"the host of %s starts again", func(_ *outageSearch, w *outage, i int) bool {
@@ -40,7 +41,7 @@ var outageEvents = []outageEvent{
 		m.kill()
 		m.Boots++
 		m.State = core.State{Durable: core.Durable{OfDisk: m.State.OfDisk}}
-		m.View, m.Heard, m.Started = core.View{}, nil, true
+		m.View, m.Heard, m.Started = cluster.View{}, nil, true
 		return true
 	}},
 	{"the supervisor of %s sleeps", func(_ *outageSearch, w *outage, i int) bool {
@@ -57,7 +58,7 @@ var outageEvents = []outageEvent{
 			return false
 		}
 		w.Store.Revision++
-		dcsmodel.PutRecord(&w.Store, core.Operation{ID: "op", Kind: core.Failover, To: names[i], State: core.Pending})
+		dcsmodel.PutRecord(&w.Store, cluster.Operation{ID: "op", Kind: cluster.Failover, To: names[i], State: cluster.Pending})
 		return true
 	}},
 }
@@ -130,7 +131,7 @@ const (
 // start returns a healthy cluster with the leader A, in which A and B lose the DCS now. The real
 // core made this cluster.
 func (s *outageSearch) start(scope outageScope, events int) *outage {
-	w := &outage{Store: core.View{Revision: 1}, Left: events}
+	w := &outage{Store: cluster.View{Revision: 1}, Left: events}
 	for i := range w.Members {
 		w.Members[i] = member{Started: i != c || scope != scopeJoins, Running: true, Primary: i == a, PID: 1, Timeline: 1}
 		if i != a {

@@ -5,6 +5,7 @@ package modelcheck
 import (
 	"testing"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -61,7 +62,7 @@ func TestOutageMutants(t *testing.T) {
 			}
 		}}},
 		{"a member takes over although it is no candidate", scopeJoins, Mutant{Observe: func(_ *node, o *core.Observation) {
-			if o.View != nil && o.Postgres.Role == core.RoleStandby {
+			if o.View != nil && o.Postgres.Role == cluster.RoleStandby {
 				o.View.Cohort.Value.Candidates = nil
 			}
 		}}},

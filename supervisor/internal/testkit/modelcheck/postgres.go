@@ -5,6 +5,7 @@ package modelcheck
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
@@ -32,17 +33,17 @@ type postgres struct {
 	upstream  int
 	streaming bool
 	// upstreamEnd is where the upstream's WAL ended when the standby last connected to it.
-	upstreamEnd core.LSN
+	upstreamEnd cluster.LSN
 	// names is synchronous_standby_names as new sessions see it. olderNames contains the values
 	// that some processes still have.
 	names      string
 	olderNames []string
 	settled    bool
-	barrier    core.LSN
+	barrier    cluster.LSN
 	// acks contains how far each standby has flushed, as it told a walsender of this server.
-	acks [maxNodes]core.LSN
+	acks [maxNodes]cluster.LSN
 	// openedIn is the epoch in which the server was promoted. It is 0 if the server is not open.
-	openedIn core.Epoch
+	openedIn cluster.Epoch
 	// closed says that the server accepts no session. standalone says that the plugin started the
 	// server without an upstream, and that nothing has changed since.
 	closed, standalone bool
@@ -60,7 +61,7 @@ type postgres struct {
 func (p *postgres) kill() {
 	p.wasOpen = p.primary || p.wasOpen
 	p.running, p.primary, p.streaming, p.standalone, p.standaloneForgotten, p.openedIn, p.latePromotion = false, false, false, false, false, 0, job{}
-	p.olderNames, p.settled, p.barrier, p.acks, p.upstreamEnd = nil, false, 0, [maxNodes]core.LSN{}, 0
+	p.olderNames, p.settled, p.barrier, p.acks, p.upstreamEnd = nil, false, 0, [maxNodes]cluster.LSN{}, 0
 }
 
 // start starts the server as a standby. The data of a primary first recovers its own WAL. A server
@@ -77,7 +78,7 @@ func (p *postgres) start(j job) {
 
 // startByHand starts the former primary of an epoch as an administrator does with pg_ctl. The
 // server is a primary again, and uses the settings in its files.
-func (p *postgres) startByHand(epoch core.Epoch) {
+func (p *postgres) startByHand(epoch cluster.Epoch) {
 	p.running, p.primary, p.clean, p.upstream, p.openedIn = true, true, false, nobody, epoch
 	p.pid++
 }
@@ -170,7 +171,7 @@ func (p *postgres) pluginReport(quiet bool) *core.Postgres {
 	if p.streaming {
 		r.Receiver = &core.Receiver{Status: "streaming", Host: r.Upstream, End: p.upstreamEnd}
 		if quiet {
-			r.Receiver.Silence = core.Span(now)
+			r.Receiver.Silence = cluster.Span(now)
 		}
 	}
 	for i, at := range p.acks {

@@ -2,7 +2,7 @@
 
 package modelcheck
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 
 // scope is a search that is small enough to be completed: its start, and the events that may
 // happen.
@@ -70,14 +70,14 @@ func allScopes() []scope {
 		{"unreadable WAL, accepts no connections, crash", unreadable(true, c),
 			with(func(b *Bounds) { b.Epochs, b.Suspicions, b.Crashes = 3, 0, 1 })},
 		{"the leader's files lose WAL", lostTail, with(func(b *Bounds) { b.LostTail, b.Suspicions, b.Votes = true, 1, 3 })},
-		{"switchover without a clean shutdown", steadyWithOperation(core.Operation{Kind: core.Switchover, From: "A",
+		{"switchover without a clean shutdown", steadyWithOperation(cluster.Operation{Kind: cluster.Switchover, From: "A",
 			To: "C"}), with(func(b *Bounds) { b.Suspicions, b.Unclean = 0, true })},
 		{"accepts no connections", (*model).steadyWorld, with(func(b *Bounds) { b.Closed = 1 })},
 		{"accepts no connections, crash", (*model).steadyWorld,
 			with(func(b *Bounds) { b.Closed, b.Crashes, b.Suspicions, b.Votes = 1, 1, 1, 1 })},
 		{"started without the DCS, accepts no connections", startedBlind, with(func(b *Bounds) { b.Commits = 2 })},
 		{"started alone, accepts no connections, crash", startedBlind, with(func(b *Bounds) { b.Commits, b.Crashes, b.Renewals, b.Suspicions, b.Votes = 2, 1, 1, 0, 0 })},
-		{"switchover", steadyWithOperation(core.Operation{Kind: core.Switchover, From: "A",
+		{"switchover", steadyWithOperation(cluster.Operation{Kind: cluster.Switchover, From: "A",
 			To: "B"}), with(func(b *Bounds) { b.Suspicions = 1 })},
 		{"a defect of the leader", withDefects, with(func(b *Bounds) { b.Suspicions, b.Defective = 1, 1<<a })},
 		{"a defect of all members, election", withDefects, with(func(b *Bounds) { b.Defective = 1<<3 - 1 })},
@@ -94,9 +94,9 @@ func allScopes() []scope {
 			with(func(b *Bounds) { b.Commits, b.Votes, b.Suspicions = 3, 2, 1 })},
 		{"settings are lowered", lowering, with(func(b *Bounds) { b.Crashes, b.Suspicions, b.Votes = 1, 0, 0 })},
 		{"failover that is not forced",
-			steadyWithOperation(core.Operation{Kind: core.Failover, To: "B"}),
+			steadyWithOperation(cluster.Operation{Kind: cluster.Failover, To: "B"}),
 			with(func(b *Bounds) { b.Suspicions = 1 })},
-		{"forced failover", steadyWithOperation(core.Operation{Kind: core.Failover, To: "B",
+		{"forced failover", steadyWithOperation(cluster.Operation{Kind: cluster.Failover, To: "B",
 			Force: true}), with(func(b *Bounds) { b.Suspicions = 1 })},
 	}
 }
@@ -114,15 +114,15 @@ func withDefects(m *model) world {
 }
 
 // restartInPlace asks A to restart PostgreSQL and to lead again.
-var restartInPlace = core.Operation{Kind: core.Switchover, From: "A", To: "A"}
+var restartInPlace = cluster.Operation{Kind: cluster.Switchover, From: "A", To: "A"}
 
 // steadyWithOperation returns an initial state in which an operator has just asked a steady cluster
 // for an operation.
-func steadyWithOperation(op core.Operation) func(*model) world {
+func steadyWithOperation(op cluster.Operation) func(*model) world {
 	return func(m *model) world {
 		w := m.steadyWorld()
-		op.ID, op.State = "op", core.Pending
-		w.store = m.stores.idOf(m.stores.get(w.store).withWrites([]core.Write{{Key: core.KeyOperation, Record: op}}))
+		op.ID, op.State = "op", cluster.Pending
+		w.store = m.stores.idOf(m.stores.get(w.store).withWrites([]cluster.Write{{Key: cluster.KeyOperation, Record: op}}))
 		return w
 	}
 }

@@ -5,7 +5,7 @@ package modelcheck
 import (
 	"fmt"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
@@ -51,7 +51,7 @@ func (s syncSet) String() string {
 }
 
 // cohortNodes returns the nodes of a cohort.
-func cohortNodes(c core.Cohort) nodeSet {
+func cohortNodes(c cluster.Cohort) nodeSet {
 	var s nodeSet
 	for i, n := range names {
 		for _, m := range c.Members {
@@ -69,6 +69,6 @@ func (s syncSet) isSatisfiedBy(have nodeSet) bool { return (have & s.nodes).len(
 // coversCohort reports whether PostgreSQL waits for as many members of the cohort as the cohort
 // record promises. The check is written again here, so that it does not share a mistake with the
 // core.
-func (s syncSet) coversCohort(c core.Cohort) bool {
+func (s syncSet) coversCohort(c cluster.Cohort) bool {
 	return c.K == 0 || s.k-(s.nodes&^cohortNodes(c)).len() >= c.K
 }

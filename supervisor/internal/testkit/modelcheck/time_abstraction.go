@@ -5,6 +5,7 @@ package modelcheck
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -12,31 +13,31 @@ import (
 // instants. Events take the place of the clock. An event can make recent things old, or end a
 // period, on one node at any moment. So everything that depends on time may go wrong at any point.
 const (
-	now   = core.Instant(1000 * core.Second)
+	now   = cluster.Instant(1000 * cluster.Second)
 	fresh = now - 1
-	due   = now - core.Instant(ttl/4) - 1
-	past  = core.Instant(core.Second)
-	later = now + core.Instant(1000*core.Second)
+	due   = now - cluster.Instant(ttl/4) - 1
+	past  = cluster.Instant(cluster.Second)
+	later = now + cluster.Instant(1000*cluster.Second)
 
-	ttl = 3 * core.Second
+	ttl = 3 * cluster.Second
 )
 
 // instantClass returns the one instant that stands for all similar instants.
-func instantClass(i core.Instant) core.Instant {
+func instantClass(i cluster.Instant) cluster.Instant {
 	switch {
 	case i == 0 || i == due:
 		return i
 	case i > now:
 		return later
-	case i >= now-core.Instant(core.Second/2):
+	case i >= now-cluster.Instant(cluster.Second/2):
 		return fresh
 	}
 	return past
 }
 
 // stateInstants returns the instants of a state of which only the class matters.
-func stateInstants(s *core.State) []*core.Instant {
-	out := []*core.Instant{
+func stateInstants(s *core.State) []*cluster.Instant {
+	out := []*cluster.Instant{
 		&s.Hold.RenewedAt, &s.Hold.Deadline, &s.Awake, &s.Promised.Until, &s.LeaderSeen.At,
 		&s.LedSince, &s.VotedAt, &s.Claim.Since,
 		&s.Ladder.Since, &s.LeaderlessSince, &s.SuccessorAwaited, &s.Operation.At, &s.HungSince, &s.PositionUnknownSince,
@@ -75,7 +76,7 @@ func canonicalState(s core.State) core.State {
 		s.VotedAt = past
 	}
 	s.Ladder.Streamed = 0
-	s.Retries, s.Routed, s.RoutedAt, s.TakenBy, s.TakenWhy, s.TakenFor, s.Answered, s.LastPosition = nil, nil, 0, "", "", "", core.Answered{}, core.Position{}
+	s.Retries, s.Routed, s.RoutedAt, s.TakenBy, s.TakenWhy, s.TakenFor, s.Answered, s.LastPosition = nil, nil, 0, "", "", "", core.Answered{}, cluster.Position{}
 	return s
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -86,9 +87,9 @@ func describeCommit(c core.Commit) string {
 	var out []string
 	for _, w := range c.Writes {
 		switch r := w.Record.(type) {
-		case core.EpochRecord:
+		case cluster.EpochRecord:
 			out = append(out, fmt.Sprintf("epoch %d", r.Epoch))
-		case core.Leader:
+		case cluster.Leader:
 			switch {
 			case r.Released:
 				out = append(out, fmt.Sprintf("release by %s at %d/%d", r.Holder, r.Timeline, r.LSN))
@@ -97,9 +98,9 @@ func describeCommit(c core.Commit) string {
 			default:
 				out = append(out, "renewal")
 			}
-		case core.Cohort:
+		case cluster.Cohort:
 			out = append(out, "cohort "+describeCohort(r))
-		case core.Ballot:
+		case cluster.Ballot:
 			out = append(out, describeBallot(r))
 		default:
 			out = append(out, w.Key)
@@ -108,11 +109,11 @@ func describeCommit(c core.Commit) string {
 	return "[" + strings.Join(out, ", ") + "]"
 }
 
-func describeCohort(c core.Cohort) string {
+func describeCohort(c cluster.Cohort) string {
 	return fmt.Sprintf("%s/%d", strings.Join(c.Members, ""), c.K)
 }
 
-func describeBallot(b core.Ballot) string {
+func describeBallot(b cluster.Ballot) string {
 	if b.Withdrawn {
 		return fmt.Sprintf("ballot of %s withdrawn", b.Name)
 	}

@@ -5,7 +5,7 @@ package modelcheck
 import (
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // wal is a write-ahead log with one byte for each record. A record is the beginning of a timeline
@@ -16,19 +16,21 @@ type wal string
 const recordLen = 10
 
 // openingRecord returns the record that begins a timeline.
-func openingRecord(tl core.Timeline, by int) wal { return wal([]byte{0x80 | byte(tl)<<2 | byte(by)}) }
+func openingRecord(tl cluster.Timeline, by int) wal {
+	return wal([]byte{0x80 | byte(tl)<<2 | byte(by)})
+}
 
 // commitRecord returns the record of a client's commit. The first commit has the number 0.
 func commitRecord(n int) byte { return byte(n + 1) }
 
 // end returns the LSN at the end of the log.
-func (w wal) end() core.LSN { return core.LSN(len(w) * recordLen) }
+func (w wal) end() cluster.LSN { return cluster.LSN(len(w) * recordLen) }
 
 // timeline returns the timeline of the last record.
-func (w wal) timeline() core.Timeline {
+func (w wal) timeline() cluster.Timeline {
 	for i := len(w) - 1; i >= 0; i-- {
 		if w[i]&0x80 != 0 {
-			return core.Timeline(w[i] & 0x7f >> 2)
+			return cluster.Timeline(w[i] & 0x7f >> 2)
 		}
 	}
 	return 0

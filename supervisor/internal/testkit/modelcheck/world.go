@@ -5,7 +5,7 @@ package modelcheck
 import (
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // world is the whole cluster at one moment. It contains only the ids of its parts, so worlds can be
@@ -27,8 +27,8 @@ type localOp struct {
 	standby int8
 	lane    int8
 	record  byte
-	end     core.LSN
-	rev     core.Revision
+	end     cluster.LSN
+	rev     cluster.Revision
 }
 
 type opKind uint8
@@ -141,7 +141,7 @@ func (m *model) applyConsequences(w *world) string {
 // about the standby.
 func (m *model) updateStream(w *world, i int) {
 	n := m.nodes.get(w.nodes[i])
-	fed, end := false, core.LSN(0)
+	fed, end := false, cluster.LSN(0)
 	if n.pg.running && !n.pg.primary && n.pg.upstream != nobody {
 		up := m.nodes.get(w.nodes[n.pg.upstream])
 		fed, end = up.pg.running && up.pg.primary && !up.pg.fellShort && up.pg.wal.hasPrefix(n.pg.wal), up.pg.wal.end()

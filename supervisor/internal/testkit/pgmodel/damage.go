@@ -2,10 +2,10 @@
 
 package pgmodel
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 
 // Replayable returns how far PostgreSQL can replay its WAL.
-func (s *Server) Replayable() core.LSN {
+func (s *Server) Replayable() cluster.LSN {
 	if s.UnreadableFrom != 0 {
 		return s.UnreadableFrom
 	}
@@ -18,7 +18,7 @@ func (s *Server) DropUnreadable() { s.WAL, s.UnreadableFrom = s.WAL.UpTo(s.Repla
 // CheckClaim compares the claim of a promotion with what PostgreSQL replays, and reports whether
 // the promotion goes on. Without a session it always does, because only the new timeline shows the
 // result. If it fell short, nobody can log in or stream afterwards.
-func (s *Server) CheckClaim(claim core.Position, session bool) bool {
+func (s *Server) CheckClaim(claim cluster.Position, session bool) bool {
 	s.FellShort, s.Confirmed = s.Replayable() < claim.LSN, claim.LSN
 	s.ForkedShort = s.FellShort && !session
 	return !s.FellShort || !session

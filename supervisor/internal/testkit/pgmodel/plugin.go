@@ -2,7 +2,10 @@
 
 package pgmodel
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+)
 
 // Plugin contains what the plugin remembers about PostgreSQL.
 type Plugin struct {
@@ -61,28 +64,28 @@ func (p *Plugin) Report(s *Server, session bool) *core.Postgres {
 	}
 	switch {
 	case !s.Exists:
-		r.Status, r.Upstream, r.LSN, r.Replayed = core.StatusAbsent, "", 0, 0
+		r.Status, r.Upstream, r.LSN, r.Replayed = cluster.StatusAbsent, "", 0, 0
 	case s.HalfRewound:
-		r.Status, r.Role, r.HalfRewound, r.LSN = core.StatusUnusable, core.RoleStandby, true, 0
+		r.Status, r.Role, r.HalfRewound, r.LSN = cluster.StatusUnusable, cluster.RoleStandby, true, 0
 	case !s.Running:
-		r.Status, r.Role = core.StatusCrashed, core.RoleStandby
+		r.Status, r.Role = cluster.StatusCrashed, cluster.RoleStandby
 		if s.Clean {
-			r.Status = core.StatusStopped
+			r.Status = cluster.StatusStopped
 		}
 		if s.WasOpen || s.Primary {
-			r.Role = core.RolePrimary
+			r.Role = cluster.RolePrimary
 		}
 		r.SettingsTooLow = s.EndedByLowSettings && p.AnsweredPID == s.PID
 		if !s.EndKnown || s.Orphans || s.Killed {
 			r.LSN = 0
 		}
 	case s.Stopping:
-		r.Status, r.PostmasterPID = core.StatusStopping, s.PID
+		r.Status, r.PostmasterPID = cluster.StatusStopping, s.PID
 	case session:
 		p.AnsweredPID = s.PID
-		r.Status, r.PostmasterPID, r.Role = core.StatusRunning, s.PID, core.RoleStandby
+		r.Status, r.PostmasterPID, r.Role = cluster.StatusRunning, s.PID, cluster.RoleStandby
 		if s.Primary {
-			r.Role = core.RolePrimary
+			r.Role = cluster.RolePrimary
 		}
 		if s.Streamed {
 			r.Received = s.WAL.End
@@ -97,20 +100,20 @@ func (p *Plugin) Report(s *Server, session bool) *core.Postgres {
 
 // reportClosed completes the report about a server that runs and accepts no session of the plugin.
 func (p *Plugin) reportClosed(s *Server, r *core.Postgres) {
-	r.Status, r.PostmasterPID, r.Replayed = core.StatusStarting, s.PID, 0
+	r.Status, r.PostmasterPID, r.Replayed = cluster.StatusStarting, s.PID, 0
 	if s.Ready {
-		r.Status = core.StatusRunning
+		r.Status = cluster.StatusRunning
 	}
 	standalone := p.StandaloneStartOf(s)
 	switch {
 	case standalone != nil:
-		r.Status, r.Role, r.Closed = core.StatusStarting, core.RoleStandby, true
+		r.Status, r.Role, r.Closed = cluster.StatusStarting, cluster.RoleStandby, true
 		r.SyncNames, r.SyncSettled = standalone.SyncNames, !standalone.NamesChanged
 	case s.Primary && p.AnsweredPID == s.PID:
-		r.Role, r.Closed = core.RolePrimary, true
+		r.Role, r.Closed = cluster.RolePrimary, true
 	case s.Primary: // a new plugin process learns the role from the files
-		r.Role, r.Closed, r.LSN = core.RolePrimary, true, 0
+		r.Role, r.Closed, r.LSN = cluster.RolePrimary, true, 0
 	default: // the files in its data directory say that it is a standby, and name its upstream
-		r.Role, r.Closed, r.Restores, r.Timeline, r.LSN = core.RoleStandby, s.Ready, false, 0, 0
+		r.Role, r.Closed, r.Restores, r.Timeline, r.LSN = cluster.RoleStandby, s.Ready, false, 0, 0
 	}
 }

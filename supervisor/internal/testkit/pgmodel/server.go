@@ -12,7 +12,7 @@ package pgmodel
 import (
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Server is a PostgreSQL with its data directory. All of its WAL is flushed.
@@ -27,11 +27,11 @@ type Server struct {
 	Clean bool
 	// UnreadableFrom is the position after which PostgreSQL cannot replay the WAL, although it has
 	// received and acknowledged more. It is 0 if the WAL is intact.
-	UnreadableFrom core.LSN
+	UnreadableFrom cluster.LSN
 	// FellShort says that a promotion replayed less than it claimed. ForkedShort says that this
 	// promotion began a new timeline. Confirmed is the claim of a promotion that did not fall short.
 	FellShort, ForkedShort bool
-	Confirmed              core.LSN
+	Confirmed              cluster.LSN
 	// HalfRewound says that a rewind was interrupted, so only a clone can repair the data.
 	HalfRewound bool
 	// EndKnown says that the plugin can read the end of the WAL on disk.
@@ -64,7 +64,7 @@ type Server struct {
 	// the WAL that the plugin read after the proof.
 	SyncNames   string
 	SyncProven  bool
-	SyncBarrier core.LSN
+	SyncBarrier cluster.LSN
 
 	// HasHigherSettings says that the server has a greater value of a setting such as
 	// max_connections than the configuration asks for. StartedToLead says that the server was
@@ -128,7 +128,7 @@ func (s *Server) StartByHand() {
 
 // Promote makes a standby a primary. The number of its new timeline is greater than reserved. The
 // serial number distinguishes timelines with the same number.
-func (s *Server) Promote(reserved core.Timeline, serial int) {
+func (s *Server) Promote(reserved cluster.Timeline, serial int) {
 	s.DropUnreadable()
 	next := Branch{max(s.WAL.Timeline(), reserved) + 1, serial, s.WAL.End}
 	s.WAL.Branches = append(slices.Clone(s.WAL.Branches), next)
@@ -151,7 +151,7 @@ func (s *Server) SetDisk(hangs bool) { s.DiskHangs, s.Killed = hangs, s.Killed &
 // Rewind takes the data of a stopped server back to a checkpoint before the fork from the source's
 // history. sinceCheckpoint is the WAL between the checkpoint and the fork. The server lacks the
 // commits in it, even acknowledged ones, until it has received them again.
-func (s *Server) Rewind(source WAL, sinceCheckpoint core.LSN) {
+func (s *Server) Rewind(source WAL, sinceCheckpoint cluster.LSN) {
 	if !source.Contains(s.WAL) {
 		fork := source.ForkWith(s.WAL)
 		s.WAL = source.UpTo(fork - min(fork-1, sinceCheckpoint))

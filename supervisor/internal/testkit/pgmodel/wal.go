@@ -5,26 +5,26 @@ package pgmodel
 import (
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // WAL is a history: the branches that it went through, and where it ends. Copies share the slice of
 // branches, and nobody changes the slice.
 type WAL struct {
 	Branches []Branch
-	End      core.LSN
+	End      cluster.LSN
 }
 
 // Branch is a timeline that began with one promotion. Serial distinguishes branches with the same
 // number.
 type Branch struct {
-	Timeline core.Timeline
+	Timeline cluster.Timeline
 	Serial   int
-	From     core.LSN
+	From     cluster.LSN
 }
 
 // Timeline returns the number of the last timeline.
-func (x WAL) Timeline() core.Timeline {
+func (x WAL) Timeline() cluster.Timeline {
 	if len(x.Branches) == 0 {
 		return 0
 	}
@@ -51,7 +51,7 @@ func (x WAL) BeginsWith(branches []Branch) bool {
 }
 
 // UpTo returns the part of the history up to a position.
-func (x WAL) UpTo(end core.LSN) WAL {
+func (x WAL) UpTo(end cluster.LSN) WAL {
 	for n := len(x.Branches); n > 1 && x.Branches[n-1].From > end; n-- {
 		x.Branches = x.Branches[:n-1]
 	}
@@ -60,7 +60,7 @@ func (x WAL) UpTo(end core.LSN) WAL {
 }
 
 // ForkWith returns the position where two histories part.
-func (x WAL) ForkWith(y WAL) core.LSN {
+func (x WAL) ForkWith(y WAL) cluster.LSN {
 	n := 0
 	for n < len(x.Branches) && n < len(y.Branches) && x.Branches[n] == y.Branches[n] {
 		n++

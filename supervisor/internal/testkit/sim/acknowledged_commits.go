@@ -3,7 +3,7 @@
 package sim
 
 import (
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
@@ -20,20 +20,20 @@ import (
 // nothing. After a forced failover, lost commits are no violation.
 type ledger struct {
 	answered, cancelled, count int
-	acked                      map[core.Epoch]pgmodel.WAL
-	ackedBy                    map[core.Epoch]string
+	acked                      map[cluster.Epoch]pgmodel.WAL
+	ackedBy                    map[cluster.Epoch]string
 	openings                   []opening
 	// forgiven is the last epoch that began with a forced failover. lastAt is when the last commit
 	// was acknowledged. lastEpoch is the epoch of that commit.
-	forgiven  core.Epoch
-	lastAt    core.Instant
-	lastEpoch core.Epoch
+	forgiven  cluster.Epoch
+	lastAt    cluster.Instant
+	lastEpoch cluster.Epoch
 }
 
 // opening is a promotion, with the WAL that the server had.
 type opening struct {
 	name  string
-	epoch core.Epoch
+	epoch cluster.Epoch
 	wal   pgmodel.WAL
 }
 
@@ -87,7 +87,7 @@ func (w *world) keepsCommits() bool { return w.quorum || w.judge.strict }
 
 // acknowledgesCommits reports whether there is a primary, and whether a commit of the current epoch
 // was acknowledged after the given time.
-func (w *world) acknowledgesCommits(since core.Instant) bool {
+func (w *world) acknowledgesCommits(since cluster.Instant) bool {
 	l := &w.judge.ledger
 	return w.currentPrimary() != nil && l.lastAt > since && l.lastEpoch == w.store.view.Epoch.Value.Epoch
 }

@@ -6,7 +6,7 @@ import (
 	"math/rand"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Ensure no invariant is violated, and the cluster recovers, if a supervisor cannot fence for a while
@@ -18,8 +18,8 @@ func TestCannotFence(t *testing.T) {
 			p, r := scenariosOf(durability)(seed), rand.New(rand.NewSource(seed^0xfe_4ce))
 			at, target := randomFaultTime(r), memberNames[r.Intn(3)]
 			p.faults = append(p.faults,
-				fault{at: at, kind: faultCannotFence, target: target, duration: core.Span(1+r.Intn(20)) * core.Second},
-				fault{at: at, kind: faultRestart, target: target, duration: core.Second},
+				fault{at: at, kind: faultCannotFence, target: target, duration: cluster.Span(1+r.Intn(20)) * cluster.Second},
+				fault{at: at, kind: faultRestart, target: target, duration: cluster.Second},
 			)
 			p.strict = false // the only member that has a write may be the member that cannot lead
 			return p
@@ -37,7 +37,7 @@ func TestNobodyCanFence(t *testing.T) {
 	for _, durability := range []string{Async, Quorum} {
 		for seed := range int64(*drillSeeds) {
 			w := newWorld(seed, mutant{}, durability, nil)
-			w.run(core.Instant(faultsBegin), nil)
+			w.run(cluster.Instant(faultsBegin), nil)
 			first, healed := w.currentPrimary(), w.now.Add(lasts)
 			for _, h := range w.hosts {
 				w.inflict(fault{kind: faultCannotFence, target: h.name, duration: lasts})

@@ -2,10 +2,13 @@
 
 package sim
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+)
 
 // followPeer makes a standby receive WAL from a member.
-func (j *job) followPeer(w *world, took core.Span, late bool) {
+func (j *job) followPeer(w *world, took cluster.Span, late bool) {
 	p, peer := &j.h.pg, j.action.Peer.Name
 	j.changeUpstream(w, took, late, peer, func() bool {
 		return p.recovery.upstream == peer && p.recovery.appliedVersion >= p.recovery.version
@@ -14,7 +17,7 @@ func (j *job) followPeer(w *world, took core.Span, late bool) {
 
 // detachStandby makes a standby stop receiving WAL. A standby that was started without an upstream
 // receives none, so there is nothing to do.
-func (j *job) detachStandby(w *world, took core.Span, late bool) {
+func (j *job) detachStandby(w *world, took cluster.Span, late bool) {
 	h := j.h
 	switch {
 	case w.standaloneStartOf(h) != nil:
@@ -28,7 +31,7 @@ func (j *job) detachStandby(w *world, took core.Span, late bool) {
 
 // changeUpstream sets the host from which the standby receives WAL, and waits until the setting is
 // in force. If the call is interrupted, the new value may or may not have been written.
-func (j *job) changeUpstream(w *world, took core.Span, late bool, upstream string, holds func() bool) {
+func (j *job) changeUpstream(w *world, took cluster.Span, late bool, upstream string, holds func() bool) {
 	p, pid := &j.h.pg, j.h.pg.PID
 	w.afterOnHost(j.h, took/2, func() {
 		switch {
@@ -51,7 +54,7 @@ func (j *job) changeUpstream(w *world, took core.Span, late bool, upstream strin
 
 // applySyncNames writes synchronous_standby_names. If the action asks for it, applySyncNames also
 // waits for the proof that the new value is in force.
-func (j *job) applySyncNames(w *world, took core.Span, late bool) {
+func (j *job) applySyncNames(w *world, took cluster.Span, late bool) {
 	p, pid := &j.h.pg, j.h.pg.PID
 	w.afterOnHost(j.h, took/2, func() {
 		if j.pluginGone || late && w.chance(0.5) {

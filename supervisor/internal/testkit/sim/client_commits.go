@@ -5,14 +5,14 @@ package sim
 import (
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // clientCommit is a commit that a client waits for. Its position in the WAL identifies it, because
 // each branch was made by only one promotion.
 type clientCommit struct {
-	lsn   core.LSN
-	epoch core.Epoch
+	lsn   cluster.LSN
+	epoch cluster.Epoch
 	pid   int
 }
 
@@ -36,7 +36,7 @@ func (w *world) writeCommits(h *host) {
 		if !w.chance(0.6) {
 			continue
 		}
-		p.WAL.End += core.LSN(1 + w.rng.Intn(2000))
+		p.WAL.End += cluster.LSN(1 + w.rng.Intn(2000))
 		c := clientCommit{p.WAL.End, p.epoch, p.PID}
 		if !p.conf.backendsWait || c.lsn <= p.released {
 			w.acknowledgeCommit(h, c)
@@ -62,7 +62,7 @@ func (w *world) countFlushed(s *stream) {
 	if s.cascading || !p.Primary || s.conf.K == 0 || s.flush == 0 || !s.conf.Lists(s.to.name) {
 		return
 	}
-	var flushed []core.LSN
+	var flushed []cluster.LSN
 	for _, x := range p.senders {
 		if !x.cascading && x.flush > 0 && x.conf.Lists(x.to.name) {
 			flushed = append(flushed, x.flush)
@@ -76,7 +76,7 @@ func (w *world) countFlushed(s *stream) {
 }
 
 // releaseCommits ends the wait of all commits up to a position.
-func (w *world) releaseCommits(h *host, upTo core.LSN) {
+func (w *world) releaseCommits(h *host, upTo cluster.LSN) {
 	p := &h.pg
 	p.released = max(p.released, upTo)
 	var rest []clientCommit
@@ -94,7 +94,7 @@ func (w *world) releaseCommits(h *host, upTo core.LSN) {
 // client then gets its answer, unless the backend is killed first.
 func (w *world) acknowledgeCommit(h *host, c clientCommit) {
 	w.judge.ledger.checkAcknowledged(w, h, c)
-	w.afterOnHost(h, w.randomSpan(0, 8*core.Millisecond), func() {
+	w.afterOnHost(h, w.randomSpan(0, 8*cluster.Millisecond), func() {
 		if (h.pg.Running || h.pg.Orphans) && h.pg.PID == c.pid {
 			w.judge.ledger.answered++
 		}

@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
@@ -28,7 +29,7 @@ func (w *world) standaloneStartOf(h *host) *pgmodel.StandaloneStart {
 // promoteClosed promotes a server that accepts no session. The plugin does this with a file and a
 // signal. It can do so only if it started the server without an upstream, and with the
 // synchronous_standby_names that are asked for.
-func (j *job) promoteClosed(w *world, took core.Span) {
+func (j *job) promoteClosed(w *world, took cluster.Span) {
 	b := w.standaloneStartOf(j.h)
 	switch {
 	case b == nil:
@@ -48,4 +49,4 @@ func (j *job) promoteClosed(w *world, took core.Span) {
 }
 
 // sessionPatience is how long the plugin waits for a session before it continues without one.
-const sessionPatience = core.Second
+const sessionPatience = cluster.Second

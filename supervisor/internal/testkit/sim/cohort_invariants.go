@@ -5,6 +5,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
@@ -68,9 +69,9 @@ func (p *server) weakestWait(cohort []string) (k, outside int) {
 
 // checkElection checks that a takeover had enough ballots. With quorum durability, a takeover does
 // not wait until the old leader's PostgreSQL has ended.
-func (j *judge) checkElection(w *world, e core.Epoch, was *core.View) {
+func (j *judge) checkElection(w *world, e cluster.Epoch, was *cluster.View) {
 	old := was.Cohort.Value
-	if op := was.Operation.Value; op.Kind == core.Failover && op.Force && op.State == core.Pending {
+	if op := was.Operation.Value; op.Kind == cluster.Failover && op.Force && op.State == cluster.Pending {
 		w.say("an operator forces epoch %d", e)
 		j.ledger.forgiven = e
 		return
@@ -112,7 +113,7 @@ func (j *judge) checkReceivedWAL(w *world, h *host, x pgmodel.WAL) {
 // notePromise records until when a leader counts on a promise.
 func (j *judge) notePromise(w *world, p core.Promise) {
 	to := w.host(p.To)
-	until := w.trueTime(to, p.SentAt.Add(p.For-p.For/1_000_000*core.Span(to.policy.DriftPPM)))
+	until := w.trueTime(to, p.SentAt.Add(p.For-p.For/1_000_000*cluster.Span(to.policy.DriftPPM)))
 	if old := j.promised[p.From]; old.Epoch < p.Epoch || until > j.promisedUntil[p.From] {
 		j.promised[p.From], j.promisedUntil[p.From] = p, until
 	}
@@ -120,7 +121,7 @@ func (j *judge) notePromise(w *world, p core.Promise) {
 
 // checkBallot checks a ballot that a member writes. The member must not claim more WAL than it has,
 // and must not break a promise.
-func (j *judge) checkBallot(w *world, b core.Ballot) {
+func (j *judge) checkBallot(w *world, b cluster.Ballot) {
 	h := w.host(b.Name)
 	if b.Withdrawn {
 		w.say("%s: withdraws its ballot of epoch %d", b.Name, b.Epoch)

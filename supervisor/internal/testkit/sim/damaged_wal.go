@@ -5,7 +5,7 @@ package sim
 import (
 	"math/rand"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // addDamage adds a disk with unreadable WAL to the faults of every third seed. The leader is lost
@@ -18,8 +18,8 @@ func addDamage(seed int64, faults []fault) []fault {
 	r := rand.New(rand.NewSource(seed ^ 0xda_4a6e))
 	at := randomFaultTime(r)
 	faults = append(faults,
-		fault{at: at, kind: faultUnreadable, target: memberNames[r.Intn(3)], duration: 3 * core.Second},
-		fault{at: at, kind: quorumMovers[r.Intn(6)], target: "@renew", duration: 4 * core.Second},
+		fault{at: at, kind: faultUnreadable, target: memberNames[r.Intn(3)], duration: 3 * cluster.Second},
+		fault{at: at, kind: quorumMovers[r.Intn(6)], target: "@renew", duration: 4 * cluster.Second},
 	)
 	if r.Intn(2) == 0 {
 		faults = append(faults, fault{at: at, kind: faultBatch, target: "a"}, fault{at: at, kind: faultKillPG, target: "@detach"})

@@ -3,12 +3,13 @@
 package sim
 
 import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
 // createData creates a new database system.
-func (j *job) createData(w *world, took core.Span) {
+func (j *job) createData(w *world, took cluster.Span) {
 	p := &j.h.pg
 	w.afterOnHost(j.h, took, func() {
 		if !j.pluginGone && !p.Exists {
@@ -31,7 +32,7 @@ func (j *job) copySource(w *world) *host {
 
 // copyData replaces the data directory with a copy of another member's. If the copy is interrupted,
 // no data directory is left.
-func (j *job) copyData(w *world, took core.Span) {
+func (j *job) copyData(w *world, took cluster.Span) {
 	p := &j.h.pg
 	if p.Running || p.Orphans || p.Exists && !j.action.Replace || j.copySource(w) == nil {
 		w.afterOnHost(j.h, took/4, func() { j.finish(w, core.OutcomeRefused, "cannot be copied") })
@@ -51,7 +52,7 @@ func (j *job) copyData(w *world, took core.Span) {
 
 // changeFiles changes the files of a stopped server one by one. If the call is interrupted, only a
 // copy can replace the data directory.
-func (j *job) changeFiles(w *world, took core.Span, change func(from *host)) {
+func (j *job) changeFiles(w *world, took cluster.Span, change func(from *host)) {
 	p := &j.h.pg
 	if !p.IsStartable() {
 		w.afterOnHost(j.h, took/4, func() { j.finish(w, core.OutcomeRefused, "not stopped") })
@@ -80,17 +81,17 @@ func (j *job) changeFiles(w *world, took core.Span, change func(from *host)) {
 // rewindData takes the data of a stopped server back to a checkpoint before the fork. The
 // server lacks the commits after that checkpoint, even acknowledged ones, until it has streamed
 // them again. Its data is not consistent before that.
-func (j *job) rewindData(w *world, took core.Span) {
+func (j *job) rewindData(w *world, took cluster.Span) {
 	p := &j.h.pg
 	if j.h.has(faultFlaky) && p.IsStartable() && w.chance(0.2) {
 		w.afterOnHost(j.h, took, func() { j.finish(w, core.OutcomeRefused, hopeless) })
 		return
 	}
 	j.changeFiles(w, took, func(from *host) {
-		x, sinceCheckpoint := from.pg.WAL, core.LSN(0)
+		x, sinceCheckpoint := from.pg.WAL, cluster.LSN(0)
 		diverged := !x.Contains(p.WAL)
 		if diverged {
-			sinceCheckpoint = core.LSN(w.rng.Intn(40_000))
+			sinceCheckpoint = cluster.LSN(w.rng.Intn(40_000))
 			p.consistentAt, p.target = x.End, x.Branches
 		}
 		if p.Rewind(x, sinceCheckpoint); diverged {

@@ -2,7 +2,10 @@
 
 package sim
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+)
 
 // setDeadman sends a new deadline to the launcher, which confirms it.
 func (w *world) setDeadman(h *host, a core.Action) {
@@ -10,7 +13,7 @@ func (w *world) setDeadman(h *host, a core.Action) {
 	if !l.takeLane("deadman") {
 		return
 	}
-	w.afterOnHost(h, w.randomSpan(100_000, 2*core.Millisecond), func() {
+	w.afterOnHost(h, w.randomSpan(100_000, 2*cluster.Millisecond), func() {
 		if h.frozen == 0 && h.pg.Running {
 			h.pg.armed = a.Until
 			w.runDeadman(h, a.Until)
@@ -25,12 +28,12 @@ func (w *world) setDeadman(h *host, a core.Action) {
 
 // runDeadman models the launcher with the kernel's timer. It ends PostgreSQL at most 240 ms after
 // the deadline, including backends that have outlived their postmaster.
-func (w *world) runDeadman(h *host, until core.Instant) {
+func (w *world) runDeadman(h *host, until cluster.Instant) {
 	if until == 0 || w.mutant.noDeadman {
 		return
 	}
 	pid := h.pg.PID
-	w.at(w.trueTime(h, until).Add(w.randomSpan(0, 240*core.Millisecond)), func() {
+	w.at(w.trueTime(h, until).Add(w.randomSpan(0, 240*cluster.Millisecond)), func() {
 		w.runOnHost(h, func() {
 			if (h.pg.Running || h.pg.Orphans) && h.pg.PID == pid && h.pg.armed == until {
 				w.say("%s: the deadman ends PostgreSQL", h.name)
@@ -54,13 +57,13 @@ func (w *world) fencePostgres(h *host) {
 	if !l.takeLane("fence") {
 		return
 	}
-	if pg := l.o.Postgres; pg != nil && pg.Status != core.StatusStopped && pg.Status != core.StatusCrashed {
+	if pg := l.o.Postgres; pg != nil && pg.Status != cluster.StatusStopped && pg.Status != cluster.StatusCrashed {
 		h.pg.endedByOthers = false // the supervisor ends a server that runs, as far as it knows
 	}
 	if l.job != nil {
 		l.job.cancel(w)
 	}
-	w.after(w.randomSpan(20*core.Millisecond, 100*core.Millisecond), func() {
+	w.after(w.randomSpan(20*cluster.Millisecond, 100*cluster.Millisecond), func() {
 		w.deliver(h, l, func() {
 			delete(l.lanes, "fence")
 			if !l.canFence {
@@ -79,7 +82,7 @@ func (w *world) fencePostgres(h *host) {
 			}
 			pg.At, pg.Status, pg.Empty, pg.LSN, pg.PostmasterPID, pg.Receiver, pg.Senders = w.hostClock(
 				h,
-			), core.StatusCrashed, true, 0, 0, nil, nil
+			), cluster.StatusCrashed, true, 0, 0, nil, nil
 			l.o.Postgres = &pg
 			w.sendReport(h) // the loop asks for a report
 		})

@@ -5,12 +5,13 @@ package sim
 import (
 	"math/rand"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // selfTestEvery is the time between two self-tests. The real supervisor waits longer. Here it is
 // short, so that short faults also have an effect.
-const selfTestEvery = core.Second
+const selfTestEvery = cluster.Second
 
 // addDefects adds members that cannot serve to the faults of every fifth seed.
 func addDefects(seed int64, faults []fault) []fault {
@@ -20,10 +21,10 @@ func addDefects(seed int64, faults []fault) []fault {
 	r := rand.New(rand.NewSource(seed ^ 0xde_fec7))
 	for range 1 + r.Intn(3) {
 		faults = append(faults, fault{
-			at:       faultsBegin + core.Span(r.Int63n(int64(faultsEnd-faultsBegin)))/core.Millisecond*core.Millisecond,
+			at:       faultsBegin + cluster.Span(r.Int63n(int64(faultsEnd-faultsBegin)))/cluster.Millisecond*cluster.Millisecond,
 			kind:     faultDefect,
 			target:   []string{"a", "b", "c", "@renew"}[r.Intn(4)],
-			duration: core.Span(1000+r.Intn(20_000)) * core.Millisecond,
+			duration: cluster.Span(1000+r.Intn(20_000)) * cluster.Millisecond,
 		})
 	}
 	return faults
@@ -38,7 +39,7 @@ func (w *world) selfTest(h *host) core.SelfTest {
 	}
 	l.o.SelfTest = core.SelfTest{At: now, PostmasterPID: h.pg.PID}
 	if h.has(faultDefect) && !h.has(faultPlugin) && !w.mutant.hidesDefect {
-		l.o.SelfTest.Defect, l.o.SelfTest.RestartCures = core.Defect{Cause: core.DefectLogin}, true
+		l.o.SelfTest.Defect, l.o.SelfTest.RestartCures = cluster.Defect{Cause: cluster.DefectLogin}, true
 	}
 	return l.o.SelfTest
 }

@@ -5,7 +5,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Ensure a primary that cannot serve is replaced, unless all members have the same defect. Nobody
@@ -19,14 +19,14 @@ func TestDefects(t *testing.T) {
 		for _, durability := range []string{Async, Quorum} {
 			for seed := range int64(*drillSeeds) {
 				w := newWorld(seed, mutant{hidesDefect: c.hidden}, durability, nil)
-				w.run(core.Instant(faultsBegin), nil)
+				w.run(cluster.Instant(faultsBegin), nil)
 				first := w.currentPrimary()
 				for _, h := range w.hosts {
 					if h == first || c.shared {
-						w.inflict(fault{kind: faultDefect, target: h.name, duration: 60 * core.Second})
+						w.inflict(fault{kind: faultDefect, target: h.name, duration: 60 * cluster.Second})
 					}
 				}
-				w.run(w.now.Add(15*core.Second), nil)
+				w.run(w.now.Add(15*cluster.Second), nil)
 				now := w.currentPrimary()
 				if now == nil || (now != first) != c.replaced || len(w.judge.violations) > 0 {
 					t.Errorf("%s, %s, seed %d: replaced %t, %v", c.name, durability, seed, now != first, w.judge.violations)

@@ -3,19 +3,20 @@
 package sim
 
 import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
 // snapshot is a copy of a host's disk: of its data directory and its state directory.
 type snapshot struct {
-	at   core.Instant
+	at   cluster.Instant
 	data pgmodel.Server // stopped
 	disk core.OfDisk
 }
 
 // snapshotInterval is the time between two snapshots.
-const snapshotInterval = 5 * core.Second
+const snapshotInterval = 5 * cluster.Second
 
 // keepSnapshot takes a new snapshot every few seconds.
 func (w *world) keepSnapshot(h *host) {
@@ -36,7 +37,7 @@ func (w *world) isNoticed(h *host, s snapshot) bool {
 }
 
 // rollBack replaces the disk of a host by an older copy, and starts the host again.
-func (w *world) rollBack(h *host, after core.Span) {
+func (w *world) rollBack(h *host, after cluster.Span) {
 	if !h.up {
 		return
 	}

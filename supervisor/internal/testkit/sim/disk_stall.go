@@ -2,11 +2,11 @@
 
 package sim
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 
 // stallAfter is how long the disk of a primary hangs before the plugin reports it. The real plugin
 // waits longer. Here it is short, so that short faults also have an effect.
-const stallAfter = core.Second
+const stallAfter = cluster.Second
 
 // updateDisk tells the server of a host whether its disk hangs. The clients of the server then get
 // no answer, a standby flushes nothing, and calls of the plugin wait. Killed processes do not end.

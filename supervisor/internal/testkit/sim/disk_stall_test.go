@@ -5,7 +5,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Ensure another member takes over while the disk of the primary hangs. Nobody must take over if
@@ -27,9 +27,9 @@ func TestDiskHangs(t *testing.T) {
 // primary two TTLs later.
 func playHangingDisk(seed int64, m mutant, durability string) (w *world, replaced bool) {
 	w = newWorld(seed, m, durability, nil)
-	w.run(core.Instant(faultsBegin), nil)
+	w.run(cluster.Instant(faultsBegin), nil)
 	first := w.currentPrimary()
-	w.inflict(fault{kind: faultHang, target: first.name, duration: 60 * core.Second})
+	w.inflict(fault{kind: faultHang, target: first.name, duration: 60 * cluster.Second})
 	w.run(w.now.Add(stallAfter+2*ttl), nil)
 	now := w.currentPrimary()
 	return w, now != nil && now != first

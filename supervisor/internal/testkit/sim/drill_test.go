@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // drill reads the faults of a drill from a file in testdata. A line that begins with "#" is a
@@ -105,7 +105,7 @@ func TestUnknownFaults(t *testing.T) {
 // Ensure every kind of fault can be written into a drill, and has an effect.
 func TestEveryKindOfFault(t *testing.T) {
 	for _, kind := range slices.Concat(lastingFaults, quorumLasting, stubbornLasting, rareLasting, otherFaults) {
-		f := fault{at: faultsBegin, kind: kind, target: "a", duration: core.Second}
+		f := fault{at: faultsBegin, kind: kind, target: "a", duration: cluster.Second}
 		if kind.hasPeer() {
 			f.peer = "b"
 		}
@@ -113,7 +113,7 @@ func TestEveryKindOfFault(t *testing.T) {
 			t.Errorf("%v is read as %v: %v", f, again, err)
 		}
 		w := newWorld(1, mutant{}, Quorum, nil)
-		w.at(core.Instant(f.at), func() { w.inflict(f) })
-		w.run(core.Instant(faultsBegin+core.Second), nil)
+		w.at(cluster.Instant(f.at), func() { w.inflict(f) })
+		w.run(cluster.Instant(faultsBegin+cluster.Second), nil)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"math/rand"
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // outageFaults contains the faults that hit a cluster while the DCS is away.
@@ -19,21 +19,21 @@ var outageFaults = slices.Concat(allFaults, []faultKind{
 // other faults hit the hosts. After an outage, some hosts do not reach the DCS yet.
 func drawOutages(seed int64) (faults []fault) {
 	r := rand.New(rand.NewSource(seed ^ 0xfa_115afe))
-	for at := faultsBegin; at < faultsEnd; at += core.Span(1+r.Intn(4000)) * core.Millisecond {
-		outage := core.Span(1000+r.Intn(8000)) * core.Millisecond
+	for at := faultsBegin; at < faultsEnd; at += cluster.Span(1+r.Intn(4000)) * cluster.Millisecond {
+		outage := cluster.Span(1000+r.Intn(8000)) * cluster.Millisecond
 		faults = append(faults, fault{at: at, kind: faultDCSDown, target: "a", duration: outage})
 		for _, name := range memberNames {
 			if r.Intn(2) == 0 {
-				late := outage + core.Span(r.Intn(5000))*core.Millisecond
+				late := outage + cluster.Span(r.Intn(5000))*cluster.Millisecond
 				faults = append(faults, fault{at: at, kind: faultCutDCS, target: name, duration: late})
 			}
 		}
 		for range r.Intn(4) {
 			f := fault{
-				at:       at + core.Span(r.Int63n(int64(outage)))/core.Millisecond*core.Millisecond,
+				at:       at + cluster.Span(r.Int63n(int64(outage)))/cluster.Millisecond*cluster.Millisecond,
 				kind:     outageFaults[r.Intn(len(outageFaults))],
 				target:   memberNames[r.Intn(3)],
-				duration: core.Span(50+r.Intn(3000)) * core.Millisecond,
+				duration: cluster.Span(50+r.Intn(3000)) * cluster.Millisecond,
 			}
 			if r.Intn(3) == 0 {
 				f.target = "@" + quorumMoments[r.Intn(len(quorumMoments))]

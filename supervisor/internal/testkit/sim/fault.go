@@ -8,18 +8,18 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // fault is something that is done to the cluster at a certain time. Some faults last for a while.
 // target is a host, or "@" and the moment that the fault waits for. peer is a host; only faults
 // between two hosts have one.
 type fault struct {
-	at       core.Span
+	at       cluster.Span
 	kind     faultKind
 	target   string
 	peer     string
-	duration core.Span
+	duration cluster.Span
 }
 
 func (f fault) String() string {
@@ -33,8 +33,8 @@ func (f fault) String() string {
 	)
 }
 
-func formatSeconds(d core.Span) string {
-	return fmt.Sprintf("%d.%03d", d/core.Second, d%core.Second/core.Millisecond)
+func formatSeconds(d cluster.Span) string {
+	return fmt.Sprintf("%d.%03d", d/cluster.Second, d%cluster.Second/cluster.Millisecond)
 }
 
 func orDash(s string) string {
@@ -56,7 +56,7 @@ func parseFault(line string) (fault, error) {
 	if err1 != nil || err2 != nil {
 		return fault{}, fmt.Errorf("%q: a time is not a number", line)
 	}
-	round := func(s float64) core.Span { return core.Span(s*1000+0.5) * core.Millisecond }
+	round := func(s float64) cluster.Span { return cluster.Span(s*1000+0.5) * cluster.Millisecond }
 	f := fault{round(at), faultKind(x[1]), x[2], strings.Trim(x[3], "-"), round(last)}
 	moment, waits := strings.CutPrefix(f.target, "@")
 	switch {
@@ -73,7 +73,7 @@ func parseFault(line string) (fault, error) {
 }
 
 // ttls are the values that operators set when they reload another configuration.
-var ttls = []core.Span{ttl / 2, ttl, 2 * ttl, 4 * ttl}
+var ttls = []cluster.Span{ttl / 2, ttl, 2 * ttl, 4 * ttl}
 
 // inflict carries out a fault, or lets it wait for its moment.
 func (w *world) inflict(f fault) {
@@ -114,10 +114,10 @@ func (w *world) inflictOn(h *host, f fault) {
 	case faultPower:
 		if h.up {
 			w.powerOff(h)
-			w.after(f.duration+200*core.Millisecond, func() { w.bootHost(h) })
+			w.after(f.duration+200*cluster.Millisecond, func() { w.bootHost(h) })
 		}
 	case faultRollback:
-		w.rollBack(h, f.duration+200*core.Millisecond)
+		w.rollBack(h, f.duration+200*cluster.Millisecond)
 	case faultDCSDown:
 		w.stopDCS(f.duration)
 	case faultForget, faultRebuild, faultDeleteLeader, faultDeleteCohort:
@@ -165,14 +165,14 @@ func (w *world) disturbSupervisor(h *host, f fault) {
 		w.afterOnHost(h, f.duration/4, func() { w.startSupervisor(h) })
 	case faultCrash:
 		if l != nil {
-			n := int(f.duration/core.Millisecond)%4 - 1
+			n := int(f.duration/cluster.Millisecond)%4 - 1
 			l.crashAfter = &n
 			w.scheduleTick(h)
 		}
 	case faultStop:
 		w.stopOrderly(h, f.duration)
 	case faultRetime:
-		h.policy.TTL = ttls[int(f.duration/core.Millisecond)%len(ttls)]
+		h.policy.TTL = ttls[int(f.duration/cluster.Millisecond)%len(ttls)]
 		w.longestTTL = max(w.longestTTL, h.policy.TTL)
 		w.scheduleTick(h)
 	}
@@ -180,7 +180,7 @@ func (w *world) disturbSupervisor(h *host, f fault) {
 
 // deafen lets a host hear nobody for some time, neither the other members nor the DCS. The others
 // still hear the host.
-func (w *world) deafen(h *host, during core.Span) {
+func (w *world) deafen(h *host, during cluster.Span) {
 	for _, m := range w.hosts {
 		if m != h {
 			w.startFault(m, activeFault{faultMute, h.name}, during)
@@ -190,7 +190,7 @@ func (w *world) deafen(h *host, during core.Span) {
 }
 
 // stopDCS stops the DCS for some time.
-func (w *world) stopDCS(during core.Span) {
+func (w *world) stopDCS(during cluster.Span) {
 	w.store.down++
 	w.after(during, func() {
 		if !w.faultsOver {
@@ -200,7 +200,7 @@ func (w *world) stopDCS(during core.Span) {
 }
 
 // pauseFor pauses a host for some time. The pause ends early if the host is switched off.
-func (w *world) pauseFor(h *host, during core.Span) {
+func (w *world) pauseFor(h *host, during cluster.Span) {
 	if !h.up {
 		return
 	}
@@ -215,7 +215,7 @@ func (w *world) pauseFor(h *host, during core.Span) {
 
 // stopOrderly asks a supervisor to stop PostgreSQL and to exit. The supervisor is started again
 // some time later.
-func (w *world) stopOrderly(h *host, d core.Span) {
+func (w *world) stopOrderly(h *host, d cluster.Span) {
 	l := h.supervisor
 	if l == nil {
 		return
@@ -223,7 +223,7 @@ func (w *world) stopOrderly(h *host, d core.Span) {
 	l.stopping = true
 	w.judge.planned[l.state.Hold.Epoch] = true
 	w.scheduleTick(h)
-	w.afterOnHost(h, d+3*core.Second, func() {
+	w.afterOnHost(h, d+3*cluster.Second, func() {
 		if h.supervisor == l {
 			w.endSupervisor(h)
 		}
@@ -257,6 +257,6 @@ func (w *world) endFaults() {
 		w.readDCS(h)
 	}
 	if v := w.store.view; v.Config.Value.Paused {
-		w.applyTransaction("operator", nil, []core.Write{{Key: core.KeyConfig, Record: core.Config{}}})
+		w.applyTransaction("operator", nil, []cluster.Write{{Key: cluster.KeyConfig, Record: cluster.Config{}}})
 	}
 }

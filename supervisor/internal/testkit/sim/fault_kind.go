@@ -5,7 +5,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // faultKind is what a fault does. The files in testdata use the same names.
@@ -98,7 +98,7 @@ var operatorRequests = slices.Concat(operationFaults(), plannedWork, []faultKind
 
 // operationFaults returns a fault for each kind of operation.
 func operationFaults() (faults []faultKind) {
-	for _, kind := range core.OperationKinds() {
+	for _, kind := range cluster.OperationKinds() {
 		faults = append(faults, faultKind(kind))
 	}
 	return faults
@@ -153,7 +153,7 @@ func (h *host) hasTowards(k faultKind, peer *host) bool {
 }
 
 // startFault puts a fault in force on a host for some time.
-func (w *world) startFault(h *host, f activeFault, during core.Span) {
+func (w *world) startFault(h *host, f activeFault, during cluster.Span) {
 	h.faults[f]++
 	w.after(during, func() {
 		if !w.faultsOver {

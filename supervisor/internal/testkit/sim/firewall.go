@@ -6,6 +6,7 @@ import (
 	"math/rand"
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -17,10 +18,10 @@ func addFirewalls(seed int64, faults []fault) []fault {
 	r := rand.New(rand.NewSource(seed ^ 0xf1_4e))
 	for range 1 + r.Intn(3) {
 		faults = append(faults, fault{
-			at:       faultsBegin + core.Span(r.Int63n(int64(faultsEnd-faultsBegin)))/core.Millisecond*core.Millisecond,
+			at:       faultsBegin + cluster.Span(r.Int63n(int64(faultsEnd-faultsBegin)))/cluster.Millisecond*cluster.Millisecond,
 			kind:     faultFirewall,
 			target:   []string{"a", "b", "c", "@renew"}[r.Intn(4)],
-			duration: core.Span(1000+r.Intn(20_000)) * core.Millisecond,
+			duration: cluster.Span(1000+r.Intn(20_000)) * cluster.Millisecond,
 		})
 	}
 	return faults

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -21,17 +22,17 @@ type peers struct {
 	heartbeatVersion int
 	// sentHeartbeats contains the heartbeats that this process has sent, by the time of sending. A
 	// promise must answer one of them.
-	sentHeartbeats map[core.Instant]bool
+	sentHeartbeats map[cluster.Instant]bool
 	// nextReport is when the supervisor asks for the next report of PostgreSQL while a probe is
 	// under way. silenceNoted is the leader's last heartbeat before a silence that has already
 	// caused a tick.
-	nextReport   core.Instant
-	silenceNoted core.Instant
+	nextReport   cluster.Instant
+	silenceNoted cluster.Instant
 }
 
 const (
-	probeEvery = 100 * core.Millisecond
-	freshEvery = 200 * core.Millisecond
+	probeEvery = 100 * cluster.Millisecond
+	freshEvery = 200 * cluster.Millisecond
 )
 
 // talkToPeers sends heartbeats and promises to the other supervisors, as the last tick decided. It
@@ -75,7 +76,7 @@ func (w *world) repeatHeartbeat(h *host, l *supervisor, n int) {
 		b := *l.peers.heartbeat
 		b.SentAt = w.hostClock(h)
 		if l.peers.sentHeartbeats == nil {
-			l.peers.sentHeartbeats = map[core.Instant]bool{}
+			l.peers.sentHeartbeats = map[cluster.Instant]bool{}
 		}
 		l.peers.sentHeartbeats[b.SentAt] = true
 		for _, m := range w.hosts {
@@ -182,7 +183,7 @@ func (w *world) probePostgres(h *host, l *supervisor, name string) {
 
 // noteProbeResult records the result of a probe: whether PostgreSQL runs there, and whether the
 // supervisor there is gone.
-func (p *peers) noteProbeResult(now core.Instant, runs, gone bool) {
+func (p *peers) noteProbeResult(now cluster.Instant, runs, gone bool) {
 	p.probe.HostAnsweredAt = now
 	if runs {
 		p.probe.AnsweredAt = now

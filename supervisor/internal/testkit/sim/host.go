@@ -5,6 +5,7 @@ package sim
 import (
 	"fmt"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
@@ -15,8 +16,8 @@ type host struct {
 	name       string
 	policy     core.Policy
 	boots      int
-	bootAt     core.Instant // the true time at which its clock started
-	ppm        int64        // how much faster the clock runs, in parts per million
+	bootAt     cluster.Instant // the true time at which its clock started
+	ppm        int64           // how much faster the clock runs, in parts per million
 	up         bool
 	supervisor *supervisor
 	// frozen counts the reasons why the supervisor does not run. backlog contains what the
@@ -28,10 +29,10 @@ type host struct {
 	// plugin is what the PostgreSQL plugin has stored for its next process.
 	plugin pgmodel.Plugin
 	// pluginEpoch is the greatest epoch under which the PostgreSQL plugin was called.
-	pluginEpoch core.Epoch
+	pluginEpoch cluster.Epoch
 	// watchAt and reportAt are when the last view of the DCS and the last report arrive. Later ones
 	// must not arrive earlier.
-	watchAt, reportAt core.Instant
+	watchAt, reportAt cluster.Instant
 	lastSignature     signature
 	// paused counts the reasons why nothing on the host runs. held contains what happens when the
 	// host runs again.
@@ -41,7 +42,7 @@ type host struct {
 	snapshot, older snapshot
 	// diskHangsSince is the time since which the disk of PostgreSQL hangs. It is 0 if the disk
 	// works.
-	diskHangsSince core.Instant
+	diskHangsSince cluster.Instant
 	// faults counts the faults that are in force, by name.
 	faults map[activeFault]int
 }
@@ -57,8 +58,8 @@ func (w *world) host(name string) *host {
 
 // hostClock returns the time that the host's clock shows. trueTime does the reverse: it returns
 // when the clock will show a given time.
-func (w *world) hostClock(h *host) core.Instant {
-	return core.Instant(core.Second) + core.Instant(int64(w.now-h.bootAt)/1000*(1_000_000+h.ppm)/1000)
+func (w *world) hostClock(h *host) cluster.Instant {
+	return cluster.Instant(cluster.Second) + cluster.Instant(int64(w.now-h.bootAt)/1000*(1_000_000+h.ppm)/1000)
 }
 
 // reachesDCS reports whether a host reaches the DCS.
@@ -67,11 +68,11 @@ func (w *world) reachesDCS(h *host) bool {
 }
 
 // dcsLatency returns how long a message takes to the DCS, or back.
-func (w *world) dcsLatency(h *host, slow faultKind) core.Span {
+func (w *world) dcsLatency(h *host, slow faultKind) cluster.Span {
 	if h.has(slow) && w.chance(0.6) {
-		return w.randomSpan(0, 2*core.Second)
+		return w.randomSpan(0, 2*cluster.Second)
 	}
-	return w.randomSpan(200*1000, 3*core.Millisecond)
+	return w.randomSpan(200*1000, 3*cluster.Millisecond)
 }
 
 // bootHost switches a host on. Each boot has a new token, and /run is empty.
@@ -80,7 +81,7 @@ func (w *world) bootHost(h *host) {
 		return
 	}
 	h.boots++
-	h.up, h.bootAt = true, w.now.Add(-w.randomSpan(0, 20*core.Second))
+	h.up, h.bootAt = true, w.now.Add(-w.randomSpan(0, 20*cluster.Second))
 	h.policy.Self.Token = fmt.Sprintf("t-%s-%d", h.name, h.boots)
 	h.stored.OfBoot = core.OfBoot{}
 	w.startSupervisor(h)

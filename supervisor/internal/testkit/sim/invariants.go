@@ -5,6 +5,7 @@ package sim
 import (
 	"fmt"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
@@ -36,27 +37,27 @@ type judge struct {
 	strict           bool
 	undisturbed      bool
 	serial           int
-	promotionTargets map[core.Epoch]string
-	openedBy         map[core.Epoch]string
-	timelineEpochs   map[core.Timeline]core.Epoch
-	released         map[core.Epoch]pgmodel.WAL // the WAL of leaders that released their leadership, by epoch
-	takenOverFrom    map[core.Epoch]core.Epoch
+	promotionTargets map[cluster.Epoch]string
+	openedBy         map[cluster.Epoch]string
+	timelineEpochs   map[cluster.Timeline]cluster.Epoch
+	released         map[cluster.Epoch]pgmodel.WAL // the WAL of leaders that released their leadership, by epoch
+	takenOverFrom    map[cluster.Epoch]cluster.Epoch
 	forced           map[string]bool
-	planned          map[core.Epoch]bool // epochs in which an operator requested a switchover or stopped the leader
-	lastOpen         map[string]core.Instant
-	greatestEpoch    core.Epoch
+	planned          map[cluster.Epoch]bool // epochs in which an operator requested a switchover or stopped the leader
+	lastOpen         map[string]cluster.Instant
+	greatestEpoch    cluster.Epoch
 	ledger           ledger
 	// promised contains the longest promise of each member. promisedUntil is when this promise
 	// ends, in true time.
 	promised      map[string]core.Promise
-	promisedUntil map[string]core.Instant
+	promisedUntil map[string]cluster.Instant
 }
 
 func (j *judge) allocateMaps() {
-	j.promotionTargets, j.openedBy, j.timelineEpochs = map[core.Epoch]string{}, map[core.Epoch]string{}, map[core.Timeline]core.Epoch{}
-	j.released, j.takenOverFrom, j.forced, j.lastOpen = map[core.Epoch]pgmodel.WAL{}, map[core.Epoch]core.Epoch{}, map[string]bool{}, map[string]core.Instant{}
-	j.promised, j.promisedUntil, j.planned = map[string]core.Promise{}, map[string]core.Instant{}, map[core.Epoch]bool{}
-	j.ledger.acked, j.ledger.ackedBy = map[core.Epoch]pgmodel.WAL{}, map[core.Epoch]string{}
+	j.promotionTargets, j.openedBy, j.timelineEpochs = map[cluster.Epoch]string{}, map[cluster.Epoch]string{}, map[cluster.Timeline]cluster.Epoch{}
+	j.released, j.takenOverFrom, j.forced, j.lastOpen = map[cluster.Epoch]pgmodel.WAL{}, map[cluster.Epoch]cluster.Epoch{}, map[string]bool{}, map[string]cluster.Instant{}
+	j.promised, j.promisedUntil, j.planned = map[string]core.Promise{}, map[string]cluster.Instant{}, map[cluster.Epoch]bool{}
+	j.ledger.acked, j.ledger.ackedBy = map[cluster.Epoch]pgmodel.WAL{}, map[cluster.Epoch]string{}
 }
 
 func (j *judge) newSerial() int {
@@ -74,13 +75,13 @@ func (j *judge) fail(w *world, format string, args ...any) {
 }
 
 // checkTransaction checks a transaction of the DCS.
-func (j *judge) checkTransaction(w *world, by string, was, is *core.View) {
+func (j *judge) checkTransaction(w *world, by string, was, is *cluster.View) {
 	if is.Epoch.Rev != was.Epoch.Rev {
 		j.checkNewEpoch(w, by, was, is)
 		j.checkRestartInPlace(w, by, was)
 	}
 	j.checkSchedule(w, was, is)
-	if op := is.Operation.Value; op.Kind == core.Switchover && op.State == core.Pending {
+	if op := is.Operation.Value; op.Kind == cluster.Switchover && op.State == cluster.Pending {
 		j.planned[is.Epoch.Value.Epoch] = true
 	}
 	if is.Leader.Rev == was.Leader.Rev {
@@ -103,7 +104,7 @@ func (j *judge) checkTransaction(w *world, by string, was, is *core.View) {
 	}
 }
 
-func (j *judge) checkNewEpoch(w *world, by string, was, is *core.View) {
+func (j *judge) checkNewEpoch(w *world, by string, was, is *cluster.View) {
 	e := is.Epoch.Value.Epoch
 	w.say("%s: has taken epoch %d", by, e)
 	if e != was.Epoch.Value.Epoch+1 && !w.recordsLost || e <= j.greatestEpoch {
@@ -121,8 +122,8 @@ func (j *judge) checkNewEpoch(w *world, by string, was, is *core.View) {
 	if old.Released && old.FinalLSN {
 		j.takenOverFrom[e] = old.Epoch
 	}
-	if old.Paused && !old.Released && was.Operation.Value.Kind == core.Failover &&
-		was.Operation.Value.State == core.Pending {
+	if old.Paused && !old.Released && was.Operation.Value.Kind == cluster.Failover &&
+		was.Operation.Value.State == cluster.Pending {
 		w.say("an operator overrules %s", old.Holder)
 		j.forced[old.Holder] = true
 	}
@@ -151,14 +152,14 @@ func (j *judge) checkPluginCall(w *world, h *host, a core.Action) {
 		j.fail(w, "%s starts PostgreSQL in a paused cluster, and somebody else had stopped it", h.name)
 	case a.Kind == core.ActClone && a.Replace && !h.pg.HalfRewound: // half rewound data are worthless
 		at, ok := j.lastOpen[a.Peer.Name]
-		if slack := h.policy.MemberTTL() + 3*core.Second; !ok || w.now.Sub(at) > slack {
+		if slack := h.policy.MemberTTL() + 3*cluster.Second; !ok || w.now.Sub(at) > slack {
 			j.fail(w, "%s replaces its data from %s, which is not open", h.name, a.Peer.Name)
 		}
 	}
 }
 
 // checkCancellation checks the cancellation of an operation.
-func (j *judge) checkCancellation(w *world, op core.Operation) {
+func (j *judge) checkCancellation(w *world, op cluster.Operation) {
 	h := w.host(w.store.view.Leader.Value.Holder)
 	handover := w.store.view.Operation.Value.ID == op.ID
 	if !handover || h == nil || h.supervisor == nil || h.supervisor.job == nil || h.supervisor.stopping {
@@ -231,8 +232,8 @@ func (w *world) currentPrimary() *host {
 // pending.
 func (w *world) isSettled() bool {
 	v := w.store.view
-	busy := v.Operation.Value.State == core.Pending || len(v.PendingReinits()) > 0 ||
-		v.Restart.Value.State == core.Pending || len(v.Schedule.Value.Waiting()) > 0
+	busy := v.Operation.Value.State == cluster.Pending || len(v.PendingReinits()) > 0 ||
+		v.Restart.Value.State == cluster.Pending || len(v.Schedule.Value.Waiting()) > 0
 	return !busy && w.isHealthy() && w.isCohortComplete()
 }
 

@@ -2,7 +2,7 @@
 
 package sim
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 
 // loseRecords removes records of the cluster from the DCS. Either somebody deletes one or all of
 // them, or the DCS is rebuilt empty and counts its revisions from the beginning.
@@ -11,11 +11,11 @@ func (w *world) loseRecords(kind faultKind) {
 	v := *w.store.view
 	switch kind {
 	case faultDeleteLeader:
-		v.Leader = core.Versioned[core.Leader]{}
+		v.Leader = cluster.Versioned[cluster.Leader]{}
 	case faultDeleteCohort:
-		v.Cohort = core.Versioned[core.Cohort]{}
+		v.Cohort = cluster.Versioned[cluster.Cohort]{}
 	default:
-		v = core.View{Revision: v.Revision, Era: v.Era}
+		v = cluster.View{Revision: v.Revision, Era: v.Era}
 	}
 	v.Revision++
 	if kind == faultRebuild {
@@ -27,7 +27,7 @@ func (w *world) loseRecords(kind faultKind) {
 	}
 }
 
-func eraOf(v *core.View) uint64 {
+func eraOf(v *cluster.View) uint64 {
 	if v == nil {
 		return 0
 	}
@@ -37,7 +37,7 @@ func eraOf(v *core.View) uint64 {
 // acceptEpochAfterLoss accepts an epoch that begins because the DCS has lost records. It returns
 // false for any other epoch. A primary that is open may begin such an epoch, and stays open in it.
 // The ledger checks that no acknowledged commit is lost.
-func (j *judge) acceptEpochAfterLoss(w *world, by string, e core.Epoch, was *core.View) bool {
+func (j *judge) acceptEpochAfterLoss(w *world, by string, e cluster.Epoch, was *cluster.View) bool {
 	h := w.host(by)
 	own := was.Leader.Value.Holder == by && !was.Leader.Value.Released
 	deleted := h != nil && !was.Leader.Exists() && h.pg.epoch == was.Epoch.Value.Epoch

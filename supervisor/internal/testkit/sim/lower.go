@@ -5,7 +5,7 @@ package sim
 import (
 	"math/rand"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // addLoweredSettings adds faults to every fifth seed: an operator lowers max_connections, and soon
@@ -18,10 +18,10 @@ func addLoweredSettings(seed int64, faults []fault) []fault {
 	for range 1 + r.Intn(4) {
 		at := randomFaultTime(r)
 		mover := fault{
-			at:       at + core.Span(r.Intn(3000))*core.Millisecond,
+			at:       at + cluster.Span(r.Intn(3000))*cluster.Millisecond,
 			kind:     faultSwitchover,
 			target:   memberNames[r.Intn(3)],
-			duration: core.Second,
+			duration: cluster.Second,
 		}
 		if r.Intn(3) == 0 {
 			mover.kind, mover.target = faultStop, "@renew"
@@ -53,7 +53,7 @@ func (w *world) outgrowStandby(h *host) {
 
 // checkSettingsRestart checks a leader that is stopped to get lower settings. This is allowed only
 // after a planned handover, and only once.
-func (j *judge) checkSettingsRestart(w *world, h *host, e core.Epoch) {
+func (j *judge) checkSettingsRestart(w *world, h *host, e cluster.Epoch) {
 	if !j.planned[e-1] && !w.recordsLost {
 		j.fail(
 			w,

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -96,7 +97,7 @@ func (m mutant) changeObservation(o core.Observation) core.Observation {
 		}
 		o.View = &v
 	}
-	if m.hidesHandover && o.View != nil && o.Postgres != nil && o.Postgres.Role != core.RolePrimary {
+	if m.hidesHandover && o.View != nil && o.Postgres != nil && o.Postgres.Role != cluster.RolePrimary {
 		v := *o.View
 		v.Operation.Value.Begun = false
 		o.View = &v
@@ -143,7 +144,7 @@ func (m mutant) changeReport(w *world, h *host, pg *core.Postgres) {
 		pg.LSN = p.replayed
 	}
 	if m.trustsCrashedLeader && stopped {
-		pg.Status = core.StatusStopped
+		pg.Status = cluster.StatusStopped
 	}
 	if m.hidesShortTimeline && !p.Primary {
 		pg.FellShort = false
@@ -151,12 +152,12 @@ func (m mutant) changeReport(w *world, h *host, pg *core.Postgres) {
 	if m.blamesSettings && stopped {
 		pg.SettingsTooLow = true
 	}
-	if m.lowersRepeatedly && pg.Status == core.StatusRunning {
+	if m.lowersRepeatedly && pg.Status == cluster.StatusRunning {
 		pg.Lowers = p.HasHigherSettings && !p.Primary
 	}
 	closedStandby := p.Running && !p.Stopping && !p.Primary && !w.acceptsSessions(h)
 	if m.assumesStandalone && closedStandby && h.supervisor.plugin.StandaloneStartOf(&p.Server) == nil {
-		pg.Status, pg.Upstream, pg.Closed = core.StatusStarting, "", true
+		pg.Status, pg.Upstream, pg.Closed = cluster.StatusStarting, "", true
 		pg.Timeline, pg.LSN, pg.SyncNames, pg.SyncSettled = p.WAL.Timeline(), p.WAL.End, p.SyncNames, true
 	}
 	if c := w.store.view.Cohort.Value; m.ignoresStartNames && closedStandby && pg.SyncSettled && c.K > 0 {
@@ -172,7 +173,7 @@ func (m mutant) changeCommit(c core.Commit, p core.Policy) *core.Commit {
 		blurted.TTL = p.TTL
 		c.Writes = slices.Clone(c.Writes)
 		for i, x := range c.Writes {
-			if x.Key == core.KeyLeader {
+			if x.Key == cluster.KeyLeader {
 				c.Writes[i].Record = blurted
 			}
 		}
@@ -186,25 +187,25 @@ func (m mutant) changeState(s core.State, o core.Observation) core.State {
 		s.GivenUp = 0
 	}
 	if m.trustsCrashedLeader {
-		s.Reached = core.Position{}
+		s.Reached = cluster.Position{}
 	}
 	if m.endsAtReplay { // the memory of the position would hide the mistake
-		s.Reached, s.Held = core.Position{}, core.Position{}
+		s.Reached, s.Held = cluster.Position{}, cluster.Position{}
 	}
 	if m.assumesPlanned {
-		s.TakenFor = core.CauseSwitchover
+		s.TakenFor = cluster.CauseSwitchover
 	}
 	if m.forgetsTimelines {
 		s.Memory.Timeline = 0
 	}
 	if m.forgetsCluster {
-		s.Memory, s.WalEpoch = core.Memory{}, 0
+		s.Memory, s.WalEpoch = cluster.Memory{}, 0
 	}
 	if m.forgetsPromise {
 		s.Promised, s.PromisedIn = core.Promised{}, 0
 	}
 	if m.takesOverEarly {
-		s.LeaderSeen.At = min(s.LeaderSeen.At, o.Now.Add(-1500*core.Millisecond))
+		s.LeaderSeen.At = min(s.LeaderSeen.At, o.Now.Add(-1500*cluster.Millisecond))
 	}
 	return s
 }

@@ -5,7 +5,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Ensure the judge catches every mutant within a number of seeds. Two mistakes are not in the list,
@@ -19,8 +19,8 @@ func TestMutants(t *testing.T) {
 		drill string // played instead of random schedules
 	}{
 		{"takeovers and renewals do not compare epoch and leader",
-			mutant{ignored: []string{core.KeyEpoch, core.KeyLeader}}, ""},
-		{"writes do not compare the leader", mutant{ignored: []string{core.KeyLeader}}, ""},
+			mutant{ignored: []string{cluster.KeyEpoch, cluster.KeyLeader}}, ""},
+		{"writes do not compare the leader", mutant{ignored: []string{cluster.KeyLeader}}, ""},
 		{"deadlines count from the answer", mutant{deadlineFromAnswer: true}, "late_answers"},
 		{"no deadman", mutant{noDeadman: true}, ""},
 		{"a dead postmaster counts as nothing left", mutant{orphansUnseen: true}, ""},
@@ -35,7 +35,7 @@ func TestMutants(t *testing.T) {
 		{"half a TTL is enough to take over", mutant{takesOverEarly: true}, ""},
 		{"a handover is not marked as begun", mutant{unmarkedHandover: true}, "cancelled"},
 		{"the beginning of a scheduled operation compares nothing",
-			mutant{ignored: []string{core.KeySchedule, core.KeyOperation, core.KeyRestart, core.KeyPast}}, "schedules"},
+			mutant{ignored: []string{cluster.KeySchedule, cluster.KeyOperation, cluster.KeyRestart, cluster.KeyPast}}, "schedules"},
 		{"every standby that is down counts as ended by its settings", mutant{blamesSettings: true},
 			"killed_in_a_pause"},
 		{"a shorter TTL is said before it is counted by", mutant{announcesTTLEarly: true}, "shorter_ttl_frozen"},

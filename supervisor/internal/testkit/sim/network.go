@@ -2,7 +2,7 @@
 
 package sim
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 
 // packetsPass reports whether packets get from host a to host b now. A cut stops packets in both
 // directions. The fault "mute" stops them in one direction.
@@ -11,11 +11,11 @@ func (w *world) packetsPass(a, b *host) bool {
 }
 
 // networkDelay returns how long a packet takes between two hosts.
-func (w *world) networkDelay(a, b *host) core.Span {
+func (w *world) networkDelay(a, b *host) cluster.Span {
 	if a.has(faultSlowNet) || b.has(faultSlowNet) {
-		return w.randomSpan(0, 400*core.Millisecond)
+		return w.randomSpan(0, 400*cluster.Millisecond)
 	}
-	return w.randomSpan(100_000, 2*core.Millisecond)
+	return w.randomSpan(100_000, 2*cluster.Millisecond)
 }
 
 // sendDatagram sends a message that may be lost, doubled or late. Messages may overtake each other.
@@ -30,7 +30,7 @@ func (w *world) sendDatagram(from, to *host, arrive func()) {
 	for range copies {
 		late := w.networkDelay(from, to)
 		if w.chance(0.02) {
-			late = w.randomSpan(0, 2*core.Second)
+			late = w.randomSpan(0, 2*cluster.Second)
 		}
 		w.after(late, func() {
 			if w.packetsPass(from, to) {
@@ -42,7 +42,7 @@ func (w *world) sendDatagram(from, to *host, arrive func()) {
 
 // afterOnHost schedules do on a host after some time. If the host is paused then, it happens when
 // the host runs again.
-func (w *world) afterOnHost(h *host, d core.Span, do func()) {
+func (w *world) afterOnHost(h *host, d cluster.Span, do func()) {
 	w.after(d, func() { w.runOnHost(h, do) })
 }
 

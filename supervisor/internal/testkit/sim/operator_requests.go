@@ -5,6 +5,7 @@ package sim
 import (
 	"strconv"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -20,8 +21,8 @@ func (w *world) actAsOperator(h *host, what faultKind) {
 		if v.Config.Value.Paused != (what == faultPause) {
 			w.applyTransaction(
 				"operator",
-				[]core.Compare{{Key: core.KeyConfig, Rev: v.Config.Rev}},
-				[]core.Write{{Key: core.KeyConfig, Record: core.Config{Paused: what == faultPause}}},
+				[]cluster.Compare{{Key: cluster.KeyConfig, Rev: v.Config.Rev}},
+				[]cluster.Write{{Key: cluster.KeyConfig, Record: cluster.Config{Paused: what == faultPause}}},
 			)
 		}
 		return
@@ -29,7 +30,7 @@ func (w *world) actAsOperator(h *host, what faultKind) {
 		w.requestRestart(h, w.drawRestart())
 		return
 	case faultRestartInPlace:
-		w.requestRestart(h, core.RestartRequest{InPlace: true, Members: []string{v.Leader.Value.Holder}})
+		w.requestRestart(h, cluster.RestartRequest{InPlace: true, Members: []string{v.Leader.Value.Holder}})
 		return
 	case faultSchedule:
 		w.scheduleOperation(h)
@@ -47,7 +48,7 @@ func (w *world) actAsOperator(h *host, what faultKind) {
 		}
 		return
 	}
-	op := core.Operation{ID: strconv.Itoa(w.judge.newSerial()), Kind: core.OperationKind(what), State: core.Pending}
+	op := cluster.Operation{ID: strconv.Itoa(w.judge.newSerial()), Kind: cluster.OperationKind(what), State: cluster.Pending}
 	if op.To = w.hosts[w.rng.Intn(len(w.hosts))].name; what == faultSwitchover && w.chance(0.3) {
 		op.To = ""
 	}

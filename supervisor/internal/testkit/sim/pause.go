@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // addPauses adds faults to every seventh seed: an operator pauses the cluster, and soon afterwards
@@ -20,8 +20,8 @@ func addPauses(seed int64, faults []fault) []fault {
 	for range 1 + r.Intn(3) {
 		at := randomFaultTime(r)
 		add := func(kind faultKind) {
-			faults = append(faults, fault{at: at, kind: kind, target: memberNames[r.Intn(3)], duration: core.Second})
-			at += core.Span(r.Intn(2000)) * core.Millisecond
+			faults = append(faults, fault{at: at, kind: kind, target: memberNames[r.Intn(3)], duration: cluster.Second})
+			at += cluster.Span(r.Intn(2000)) * cluster.Millisecond
 		}
 		add(faultPause)
 		if r.Intn(2) == 0 {
@@ -50,8 +50,8 @@ func (h *host) followsInPause() bool {
 // is under way. Then the supervisor also starts a PostgreSQL that somebody else stopped.
 func (h *host) isRestartRequested() bool {
 	r := h.supervisor.o.View.Restart.Value
-	return r.State == core.Pending &&
-		slices.ContainsFunc(r.Targets, func(t core.RestartTarget) bool { return t.Name == h.name })
+	return r.State == cluster.Pending &&
+		slices.ContainsFunc(r.Targets, func(t cluster.RestartTarget) bool { return t.Name == h.name })
 }
 
 // startByHand lets an administrator start the PostgreSQL of a paused cluster's last leader. It does

@@ -5,7 +5,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Ensure a paused cluster has a primary again after each of these acts of an administrator, without
@@ -24,7 +24,7 @@ func TestWorkInPause(t *testing.T) {
 		for _, durability := range []string{Async, Quorum} {
 			for seed := range int64(*drillSeeds/3 + 1) {
 				w := newWorld(seed, mutant{}, durability, nil)
-				w.run(core.Instant(faultsBegin), nil)
+				w.run(cluster.Instant(faultsBegin), nil)
 				first := w.currentPrimary()
 				for _, act := range append([]fault{{kind: faultPause}}, x.acts...) {
 					if act.target == "" {

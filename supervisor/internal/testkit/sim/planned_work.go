@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -37,10 +38,10 @@ func addPlannedWork(seed int64, faults []fault, strict bool) []fault {
 		faults = append(faults, fault{at: at, kind: plannedWork[r.Intn(len(plannedWork))], target: memberNames[r.Intn(3)]})
 		for range r.Intn(3) {
 			faults = append(faults, fault{
-				at:       at + core.Span(r.Intn(500))*core.Millisecond,
+				at:       at + cluster.Span(r.Intn(500))*cluster.Millisecond,
 				kind:     others[r.Intn(len(others))],
 				target:   "@" + when[r.Intn(len(when))],
-				duration: core.Span(100+r.Intn(3000)) * core.Millisecond,
+				duration: cluster.Span(100+r.Intn(3000)) * cluster.Millisecond,
 			})
 		}
 	}
@@ -48,8 +49,8 @@ func addPlannedWork(seed int64, faults []fault, strict bool) []fault {
 }
 
 // drawRestart draws which PostgreSQL servers an operator wants to restart, and how.
-func (w *world) drawRestart() core.RestartRequest {
-	want := core.RestartRequest{InPlace: w.chance(0.3), Force: w.chance(0.3)}
+func (w *world) drawRestart() cluster.RestartRequest {
+	want := cluster.RestartRequest{InPlace: w.chance(0.3), Force: w.chance(0.3)}
 	if w.chance(0.3) {
 		want.Members = []string{w.hosts[w.rng.Intn(len(w.hosts))].name}
 	}
@@ -57,9 +58,9 @@ func (w *world) drawRestart() core.RestartRequest {
 }
 
 // requestRestart asks a member to restart PostgreSQL.
-func (w *world) requestRestart(h *host, want core.RestartRequest) {
+func (w *world) requestRestart(h *host, want cluster.RestartRequest) {
 	l, o := h.supervisor, w.observationNow(h)
-	op := core.Operation{ID: strconv.Itoa(w.judge.newSerial())}
+	op := cluster.Operation{ID: strconv.Itoa(w.judge.newSerial())}
 	r, refusal := core.PlanRestart(l.state, o, h.policy, op, want)
 	if refusal != nil {
 		w.say("operator: restart refused: %s", refusal.Reason)
@@ -72,19 +73,19 @@ func (w *world) requestRestart(h *host, want core.RestartRequest) {
 
 // scheduleOperation asks a member for a switchover or a restart that begins later.
 func (w *world) scheduleOperation(h *host) {
-	x := core.ScheduledOperation{Operation: core.Operation{ID: strconv.Itoa(w.judge.newSerial()), Kind: core.Switchover}}
+	x := cluster.ScheduledOperation{Operation: cluster.Operation{ID: strconv.Itoa(w.judge.newSerial()), Kind: cluster.Switchover}}
 	if w.chance(0.6) {
-		x.Kind, x.Restart = core.Restart, w.drawRestart()
+		x.Kind, x.Restart = cluster.Restart, w.drawRestart()
 	}
-	x.Due = int64(w.now.Add(w.randomSpan(0, 2*core.Second)))
-	x.Until = x.Due + int64(w.randomSpan(core.Second, 4*core.Second))
+	x.Due = int64(w.now.Add(w.randomSpan(0, 2*cluster.Second)))
+	x.Until = x.Due + int64(w.randomSpan(cluster.Second, 4*cluster.Second))
 	o := w.observationNow(h)
 	s, refusal := core.AddToSchedule(h.supervisor.state, o, h.policy, x)
 	if refusal != nil {
 		w.say("operator: schedule refused: %s", refusal.Reason)
 		return
 	}
-	w.say("operator: %s in %s", x, core.Instant(x.Due).Sub(w.now))
+	w.say("operator: %s in %s", x, cluster.Instant(x.Due).Sub(w.now))
 	compares, writes := core.ScheduleChange(o.View, s)
 	w.applyTransaction("operator", compares, writes)
 }
@@ -98,8 +99,8 @@ func (w *world) observationNow(h *host) core.Observation {
 
 // checkSchedule checks a scheduled operation that begins. Its request and its removal from the
 // schedule are one transaction.
-func (j *judge) checkSchedule(w *world, was, is *core.View) {
-	var op core.Operation
+func (j *judge) checkSchedule(w *world, was, is *cluster.View) {
+	var op cluster.Operation
 	switch {
 	case is.Schedule.Rev == was.Schedule.Rev:
 		return
@@ -111,7 +112,7 @@ func (j *judge) checkSchedule(w *world, was, is *core.View) {
 		return // an operation was scheduled, missed or cancelled
 	}
 	waiting := was.Schedule.Value.Waiting()
-	i := slices.IndexFunc(waiting, func(x core.ScheduledOperation) bool { return x.ID == op.ID })
+	i := slices.IndexFunc(waiting, func(x cluster.ScheduledOperation) bool { return x.ID == op.ID })
 	switch {
 	case i < 0:
 		j.fail(w, "scheduled operation %s begins, but does not wait for its time any more", op.ID)
@@ -130,9 +131,9 @@ func isUndisturbed(faults []fault) bool {
 
 // checkRestartInPlace checks a member that takes over. If nothing is wrong with a leader that
 // restarts PostgreSQL in place, no other member may replace this leader.
-func (j *judge) checkRestartInPlace(w *world, by string, was *core.View) {
+func (j *judge) checkRestartInPlace(w *world, by string, was *cluster.View) {
 	op := was.Operation.Value
-	restarts := op.State == core.Pending && op.Kind == core.Switchover && op.From == op.To
+	restarts := op.State == cluster.Pending && op.Kind == cluster.Switchover && op.From == op.To
 	if j.undisturbed && restarts && op.To != "" && by != op.To {
 		j.fail(w, "%s takes over while %s restarts PostgreSQL in place", by, op.To)
 	}

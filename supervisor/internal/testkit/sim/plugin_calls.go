@@ -5,6 +5,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -19,18 +20,18 @@ type job struct {
 	pluginGone bool
 }
 
-func baseTime(k core.ActionKind) core.Span {
+func baseTime(k core.ActionKind) cluster.Span {
 	switch k {
 	case core.ActPromote:
-		return 50 * core.Millisecond
+		return 50 * cluster.Millisecond
 	case core.ActStart:
-		return 200 * core.Millisecond
+		return 200 * cluster.Millisecond
 	case core.ActBootstrap, core.ActClone, core.ActRewind:
-		return 800 * core.Millisecond
+		return 800 * cluster.Millisecond
 	case core.ActFollow, core.ActDetach, core.ActApply:
-		return 20 * core.Millisecond
+		return 20 * cluster.Millisecond
 	}
-	return 100 * core.Millisecond
+	return 100 * cluster.Millisecond
 }
 
 // beginJob calls the plugin. The result of the call and its effect are independent: a call may fail
@@ -45,7 +46,7 @@ func (w *world) beginJob(h *host, a core.Action) {
 	}
 	took := baseTime(a.Kind)/2 + w.randomSpan(0, baseTime(a.Kind))
 	if h.has(faultFlaky) {
-		took *= core.Span(1 + w.rng.Intn(8))
+		took *= cluster.Span(1 + w.rng.Intn(8))
 	}
 	fate := w.rng.Float64()
 	switch {
@@ -85,12 +86,12 @@ func (j *job) finish(w *world, o core.Outcome, message string) {
 		Hopeless: message == hopeless,
 	}
 	if done.Kind == core.ActDetach {
-		done.Received = core.Position{Timeline: h.pg.WAL.Timeline(), LSN: h.pg.WAL.End}
+		done.Received = cluster.Position{Timeline: h.pg.WAL.Timeline(), LSN: h.pg.WAL.End}
 	}
 	if o != core.OutcomeDone {
 		w.say("%s: %s ends %s: %s", h.name, j.action.Kind, o, message)
 	}
-	w.after(w.randomSpan(100_000, 2*core.Millisecond), func() {
+	w.after(w.randomSpan(100_000, 2*cluster.Millisecond), func() {
 		w.deliver(h, l, func() {
 			if l.job == j {
 				l.job = nil
@@ -111,7 +112,7 @@ func (j *job) cancel(w *world) {
 	j.pluginGone = true
 	w.afterOnHost(
 		j.h,
-		w.randomSpan(core.Millisecond, 30*core.Millisecond),
+		w.randomSpan(cluster.Millisecond, 30*cluster.Millisecond),
 		func() { j.finish(w, core.OutcomeUnknown, "cancelled") },
 	)
 }
@@ -120,11 +121,11 @@ func (j *job) abandon(*world) { j.pluginGone, j.ended = true, true }
 
 // callPatience is how long the supervisor waits for a short call of the plugin. The plugin waits
 // for a proof for the same time.
-const callPatience = 2 * core.Second
+const callPatience = 2 * cluster.Second
 
 // runAction carries out the action. If late is true, the call ends first, with an unknown result,
 // and the effect follows later.
-func (j *job) runAction(w *world, took core.Span, late bool) {
+func (j *job) runAction(w *world, took cluster.Span, late bool) {
 	if j.h.pg.DiskHangs && !j.ended && !j.pluginGone {
 		w.afterOnHost(j.h, flowEvery, func() { j.runAction(w, took, late) })
 		return
@@ -159,20 +160,20 @@ func (j *job) runAction(w *world, took core.Span, late bool) {
 
 // delayEffect returns how long the action takes until it has its effect. If late is true, the call
 // ends before that.
-func (j *job) delayEffect(w *world, took core.Span, late bool) core.Span {
+func (j *job) delayEffect(w *world, took cluster.Span, late bool) cluster.Span {
 	if !late {
 		return took
 	}
 	w.afterOnHost(j.h, took, func() { j.finish(w, core.OutcomeUnknown, "plugin died") })
-	return took + w.randomSpan(0, 4*core.Second)
+	return took + w.randomSpan(0, 4*cluster.Second)
 }
 
 // awaitCondition checks a condition again and again, and ends the call when the condition holds. If
 // this takes too long, the result of the call is unknown.
-func (j *job) awaitCondition(w *world, patience core.Span, holds func() bool) {
+func (j *job) awaitCondition(w *world, patience cluster.Span, holds func() bool) {
 	pid := j.h.pg.PID
-	var look func(left core.Span)
-	look = func(left core.Span) {
+	var look func(left cluster.Span)
+	look = func(left cluster.Span) {
 		switch {
 		case j.ended || j.pluginGone:
 		case !j.h.pg.Running || j.h.pg.PID != pid:
@@ -182,7 +183,7 @@ func (j *job) awaitCondition(w *world, patience core.Span, holds func() bool) {
 		case left <= 0:
 			j.finish(w, core.OutcomeUnknown, "took too long")
 		default:
-			step := w.randomSpan(5*core.Millisecond, 20*core.Millisecond)
+			step := w.randomSpan(5*cluster.Millisecond, 20*cluster.Millisecond)
 			w.afterOnHost(j.h, step, func() { look(left - step) })
 		}
 	}

@@ -3,7 +3,7 @@
 package sim
 
 import (
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
@@ -11,10 +11,10 @@ import (
 type server struct {
 	pgmodel.Server
 	// armed is the time on the host's clock at which the deadman kills PostgreSQL.
-	armed core.Instant
+	armed cluster.Instant
 	// epoch is the epoch under which the server was promoted. promoting is a promotion that has
 	// begun and has not taken effect yet.
-	epoch     core.Epoch
+	epoch     cluster.Epoch
 	promoting *promotion
 
 	// The following fields contain the configuration of the processes, the streams and the commits
@@ -26,9 +26,9 @@ type server struct {
 	receiver     *stream
 	senders      []*stream
 	waiting      []clientCommit
-	released     core.LSN
-	replayed     core.LSN
-	consistentAt core.LSN
+	released     cluster.LSN
+	replayed     cluster.LSN
+	consistentAt cluster.LSN
 	recovering   bool
 	target       []pgmodel.Branch
 
@@ -40,12 +40,12 @@ type server struct {
 	// endedByOthers says that somebody else than pgvigil has ended the server.
 	endedByOthers bool
 	// meetsDamageAt is when the replay reaches unreadable WAL.
-	meetsDamageAt core.Instant
+	meetsDamageAt cluster.Instant
 }
 
 // promotion is a promotion that PostgreSQL was asked for. It takes effect even if the plugin that
 // asked for it dies.
-type promotion struct{ epoch core.Epoch }
+type promotion struct{ epoch cluster.Epoch }
 
 // killServer ends all processes of a server at once.
 func (w *world) killServer(p *server) {
@@ -70,14 +70,14 @@ func (w *world) killPostmaster(h *host, leave bool) {
 	}
 	h.pg.Running, h.pg.Ready, h.pg.Orphans, h.pg.promoting = false, false, true, nil
 	pid := h.pg.PID
-	w.afterOnHost(h, w.randomSpan(50*core.Millisecond, core.Second), func() {
+	w.afterOnHost(h, w.randomSpan(50*cluster.Millisecond, cluster.Second), func() {
 		if h.pg.Orphans && h.pg.PID == pid {
 			w.killServer(&h.pg)
 		}
 	})
 }
 
-const flowEvery = 20 * core.Millisecond
+const flowEvery = 20 * cluster.Millisecond
 
 // advancePostgres lets primaries write, standbys receive and replay WAL, and plugins report
 // changes. It schedules its own next call.
@@ -116,7 +116,7 @@ func (w *world) replayWAL(h *host) {
 		p.replayed = p.WAL.End
 	case p.replayPaused:
 	case h.has(faultReplayLag):
-		p.replayed = min(p.WAL.End, p.replayed+core.LSN(w.rng.Intn(500)))
+		p.replayed = min(p.WAL.End, p.replayed+cluster.LSN(w.rng.Intn(500)))
 	default:
 		p.replayed = p.WAL.End
 	}

@@ -2,14 +2,17 @@
 
 package sim
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+)
 
 // signature contains everything that the plugin reports at once when it changes.
 type signature struct {
 	exists, running, ready, primary, orphans, stopping, streaming, open bool
 	pid                                                                 int
 	upstream                                                            string
-	timeline                                                            core.Timeline
+	timeline                                                            cluster.Timeline
 	settled, stalled, fellShort                                         bool
 	senders                                                             int
 	life                                                                *supervisor
@@ -42,7 +45,7 @@ func (w *world) reportChanges(h *host) {
 	if h.supervisor == nil || h.has(faultPlugin) || h.paused > 0 {
 		return
 	}
-	if s := w.signatureOf(h); s != h.lastSignature || w.now.Sub(h.reportAt) >= core.Second {
+	if s := w.signatureOf(h); s != h.lastSignature || w.now.Sub(h.reportAt) >= cluster.Second {
 		h.lastSignature = s
 		w.sendReport(h)
 	}
@@ -56,12 +59,12 @@ func (w *world) sendReport(h *host) {
 	}
 	l := h.supervisor
 	pg := w.samplePostgres(h)
-	late := w.randomSpan(200_000, 4*core.Millisecond)
+	late := w.randomSpan(200_000, 4*cluster.Millisecond)
 	if h.has(faultSlowReports) {
-		late = w.randomSpan(0, 400*core.Millisecond)
+		late = w.randomSpan(0, 400*cluster.Millisecond)
 	}
 	if w.mutant.staleReports {
-		w.after(w.randomSpan(0, 2*core.Second), func() { w.deliver(h, l, func() { w.receiveReport(h, l, pg) }) })
+		w.after(w.randomSpan(0, 2*cluster.Second), func() { w.deliver(h, l, func() { w.receiveReport(h, l, pg) }) })
 		return
 	}
 	h.reportAt = max(h.reportAt, w.now.Add(late))
@@ -80,7 +83,7 @@ func (w *world) receiveReport(h *host, l *supervisor, pg *core.Postgres) {
 	if old == nil || old.PostmasterPID != pg.PostmasterPID || old.Launched != pg.Launched {
 		l.o.Deadman = core.Deadman{}
 		if pg.Launched {
-			w.after(w.randomSpan(200_000, 3*core.Millisecond), func() {
+			w.after(w.randomSpan(200_000, 3*cluster.Millisecond), func() {
 				w.deliver(h, l, func() { l.o.Deadman = core.Deadman{Present: h.pg.Running, ArmedUntil: h.pg.armed} })
 			})
 		}
@@ -91,7 +94,7 @@ func (w *world) samplePostgres(h *host) *core.Postgres {
 	session := w.acceptsSessions(h)
 	pg := h.supervisor.plugin.Report(&h.pg.Server, session)
 	pg.At, pg.Stalled = w.hostClock(h), w.isStalled(h)
-	if session && pg.Status == core.StatusRunning {
+	if session && pg.Status == cluster.StatusRunning {
 		w.sampleStreams(h, pg)
 	}
 	w.mutant.changeReport(w, h, pg)

@@ -2,11 +2,14 @@
 
 package sim
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+)
 
 // proveSyncAndPromote waits until synchronous_standby_names is in force in all processes, and then
 // promotes the standby. The standby first replays all its WAL, which takes time.
-func (j *job) proveSyncAndPromote(w *world, took core.Span, late bool) {
+func (j *job) proveSyncAndPromote(w *world, took cluster.Span, late bool) {
 	h, p := j.h, &j.h.pg
 	switch {
 	case !p.Running || p.Stopping || p.Primary || p.promoting != nil:
@@ -23,25 +26,25 @@ func (j *job) proveSyncAndPromote(w *world, took core.Span, late bool) {
 		case !proven:
 			j.finish(w, core.OutcomeRefused, "synchronous_standby_names is not in force")
 		default:
-			backlog := core.Span(p.WAL.End-p.replayed) * 20_000
+			backlog := cluster.Span(p.WAL.End-p.replayed) * 20_000
 			if h.has(faultReplayLag) {
-				backlog += w.randomSpan(0, 3*core.Second)
+				backlog += w.randomSpan(0, 3*cluster.Second)
 			}
 			if late {
-				backlog += w.randomSpan(0, 4*core.Second)
+				backlog += w.randomSpan(0, 4*cluster.Second)
 				w.afterOnHost(h, took, func() { j.finish(w, core.OutcomeUnknown, "plugin died") })
 			}
 			if r := p.receiver; r != nil {
 				w.endReceiver(r)
 			}
-			j.promoteStandby(w, took+min(backlog, 6*core.Second))
+			j.promoteStandby(w, took+min(backlog, 6*cluster.Second))
 		}
 	})
 }
 
 // promoteStandby asks PostgreSQL to open for writes. PostgreSQL does this some time later, unless
 // its postmaster ends first.
-func (j *job) promoteStandby(w *world, took core.Span) {
+func (j *job) promoteStandby(w *world, took cluster.Span) {
 	h, p := j.h, &j.h.pg
 	switch {
 	case !p.Running || !p.Ready && w.standaloneStartOf(h) == nil || p.Stopping:
@@ -80,7 +83,7 @@ func (w *world) openPrimary(h *host, a core.Action) {
 		reserved = 0
 	}
 	if w.mutant.ignoresClaim {
-		a.Elected = core.Position{}
+		a.Elected = cluster.Position{}
 	}
 	if !p.CheckClaim(a.Elected, w.acceptsSessions(h)) {
 		p.promoting = nil

@@ -5,7 +5,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // Ensure the judge catches every mutant of quorum durability within a number of seeds. Four
@@ -39,13 +39,13 @@ func TestQuorumMutants(t *testing.T) {
 		{"a timeline that began too early counts", mutant{hidesShortTimeline: true}, "unreadable_closed"},
 		{"no ballots after a crash", mutant{trustsCrashedLeader: true}, "lost_tail"},
 		{"one ballot too few", mutant{acceptsMissingBallot: true}, ""},
-		{"ballots not compared", mutant{ignored: []string{core.KeyBallots}}, ""},
-		{"epoch and cohort not compared", mutant{ignored: []string{core.KeyEpoch, core.KeyCohort}},
+		{"ballots not compared", mutant{ignored: []string{cluster.KeyBallots}}, ""},
+		{"epoch and cohort not compared", mutant{ignored: []string{cluster.KeyEpoch, cluster.KeyCohort}},
 			"cohort_written_late"},
 		{"members do not know that the leader restarts PostgreSQL in place", mutant{hidesHandover: true},
 			"slow_restarts_in_place"},
 		{"timelines of promotions by hand are forgotten", mutant{forgetsTimelines: true}, "promoted_by_hand"},
-		{"cohort not compared", mutant{ignored: []string{core.KeyCohort}}, "cohort_written_late"},
+		{"cohort not compared", mutant{ignored: []string{cluster.KeyCohort}}, "cohort_written_late"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			mustNotice(t, c.m, Quorum, "quorum", c.drill)

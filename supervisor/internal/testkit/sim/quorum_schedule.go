@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -37,7 +38,7 @@ func (w *world) makeQuorum() (members []string, adapt func(*core.Policy)) {
 		k = 2
 	}
 	least := w.rng.Intn(k + 1)
-	suspect := w.randomSpan(300*core.Millisecond, core.Second)
+	suspect := w.randomSpan(300*cluster.Millisecond, cluster.Second)
 	w.say("%d members, %d to acknowledge, at least %d, archive %t", len(members), k, least, w.hasArchive)
 	return members, func(p *core.Policy) {
 		p.Quorum, p.SyncStandbys, p.MinSync, p.SuspectAfter = true, k, least, suspect
@@ -93,15 +94,15 @@ func drawQuorumFaults(seed int64, durability string) (faults []fault) {
 			kinds = append(kinds, all[r.Intn(len(all))])
 		}
 	}
-	draw := func(at core.Span, kind faultKind) fault {
+	draw := func(at cluster.Span, kind faultKind) fault {
 		f := fault{
 			at:       at,
 			kind:     kind,
 			target:   memberNames[r.Intn(3)],
-			duration: core.Span(50+r.Intn(700)) * core.Millisecond,
+			duration: cluster.Span(50+r.Intn(700)) * cluster.Millisecond,
 		}
 		if r.Intn(3) == 0 {
-			f.duration = core.Span(1+r.Intn(6000)) * core.Millisecond
+			f.duration = cluster.Span(1+r.Intn(6000)) * cluster.Millisecond
 		}
 		if r.Intn(2) == 0 {
 			f.target = "@" + quorumMoments[r.Intn(len(quorumMoments))]
@@ -112,13 +113,13 @@ func drawQuorumFaults(seed int64, durability string) (faults []fault) {
 		return f
 	}
 	if seed%4 == 1 { // constant elections, and faults that hit a host during an important step
-		for at := faultsBegin; at < faultsEnd; at += core.Span(1500+r.Intn(3000)) * core.Millisecond {
+		for at := faultsBegin; at < faultsEnd; at += cluster.Span(1500+r.Intn(3000)) * cluster.Millisecond {
 			for range 1 + r.Intn(3) {
-				f := draw(at+core.Span(r.Intn(80))*core.Millisecond, kinds[r.Intn(len(kinds))])
+				f := draw(at+cluster.Span(r.Intn(80))*cluster.Millisecond, kinds[r.Intn(len(kinds))])
 				f.target = "@" + quorumMoments[r.Intn(len(quorumMoments))]
 				faults = append(faults, f)
 			}
-			f := draw(at+100*core.Millisecond, quorumMovers[r.Intn(len(quorumMovers))])
+			f := draw(at+100*cluster.Millisecond, quorumMovers[r.Intn(len(quorumMovers))])
 			f.target = "@renew"
 			faults = append(faults, f)
 		}
@@ -128,7 +129,7 @@ func drawQuorumFaults(seed int64, durability string) (faults []fault) {
 		at := randomFaultTime(r)
 		faults = append(faults, draw(at, kinds[r.Intn(len(kinds))]))
 		if r.Intn(2) == 0 { // faults often come in groups
-			at += core.Span(r.Intn(800)) * core.Millisecond
+			at += cluster.Span(r.Intn(800)) * cluster.Millisecond
 			faults = append(faults, draw(at, kinds[r.Intn(len(kinds))]))
 		}
 	}
@@ -141,11 +142,11 @@ func drawQuorumFaults(seed int64, durability string) (faults []fault) {
 func drawLeaderChanges(r *rand.Rand) (faults []fault) {
 	pick := func(from ...string) string { return from[r.Intn(len(from))] }
 	pickKind := func(from ...faultKind) faultKind { return from[r.Intn(len(from))] }
-	for at := faultsBegin; at < faultsEnd; at += core.Span(200+r.Intn(1800)) * core.Millisecond {
+	for at := faultsBegin; at < faultsEnd; at += cluster.Span(200+r.Intn(1800)) * cluster.Millisecond {
 		f := fault{
-			at:       at + core.Span(r.Intn(80))*core.Millisecond,
+			at:       at + cluster.Span(r.Intn(80))*cluster.Millisecond,
 			target:   pick(memberNames...),
-			duration: core.Span(300+r.Intn(6000)) * core.Millisecond,
+			duration: cluster.Span(300+r.Intn(6000)) * cluster.Millisecond,
 		}
 		switch r.Intn(4) {
 		case 0:

@@ -3,7 +3,7 @@
 package sim
 
 import (
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
@@ -21,35 +21,35 @@ type stream struct {
 	// sent is the WAL that was last sent. flush and replay are the positions that the standby last
 	// reported. They are 0 before its first report.
 	sent          pgmodel.WAL
-	sentAt        core.Instant
-	flush, replay core.LSN
+	sentAt        cluster.Instant
+	flush, replay cluster.LSN
 	// written is the WAL that the standby has received and perhaps not flushed. flushAt is when the
 	// last flush under way ends.
 	written pgmodel.WAL
-	flushAt core.Instant
+	flushAt cluster.Instant
 	// end is where the sender's WAL ended according to its last message.
-	end core.LSN
+	end cluster.LSN
 	// heardAt is when the walreceiver last heard from the walsender. repliedAt is when the
 	// walsender last got a reply.
-	heardAt, repliedAt core.Instant
+	heardAt, repliedAt cluster.Instant
 	down, up           pipe
 }
 
 // streamTimeout is both wal_sender_timeout and wal_receiver_timeout.
-const streamTimeout = 5 * core.Second
+const streamTimeout = 5 * cluster.Second
 
 // keepalive is how long a walsender that has nothing to send stays silent.
-const keepalive = 500 * core.Millisecond
+const keepalive = 500 * cluster.Millisecond
 
 // pipe is one direction of a connection. Packets arrive in order. While the network is cut, no
 // packet arrives.
 type pipe struct {
 	queue []packet
-	last  core.Instant
+	last  cluster.Instant
 }
 
 type packet struct {
-	at core.Instant
+	at cluster.Instant
 	do func()
 }
 
@@ -65,7 +65,7 @@ func (w *world) sendPacket(p *pipe, from, to *host, do func()) {
 func (w *world) deliverPackets(p *pipe, from, to *host) {
 	for len(p.queue) > 0 && p.queue[0].at <= w.now {
 		if !w.packetsPass(from, to) || to.paused > 0 {
-			p.queue[0].at = w.now.Add(w.randomSpan(20*core.Millisecond, 200*core.Millisecond))
+			p.queue[0].at = w.now.Add(w.randomSpan(20*cluster.Millisecond, 200*cluster.Millisecond))
 			w.at(p.queue[0].at, func() { w.deliverPackets(p, from, to) })
 			return
 		}
@@ -100,9 +100,9 @@ func (w *world) handleWAL(s *stream, x pgmodel.WAL) {
 	if x.Contains(s.written) {
 		s.written = x
 	}
-	sync := w.randomSpan(200_000, 3*core.Millisecond)
+	sync := w.randomSpan(200_000, 3*cluster.Millisecond)
 	if s.to.has(faultLag) {
-		sync = w.randomSpan(0, 800*core.Millisecond)
+		sync = w.randomSpan(0, 800*cluster.Millisecond)
 	}
 	s.flushAt = max(s.flushAt, w.now.Add(sync))
 	w.afterOnHost(s.to, s.flushAt.Sub(w.now), func() {

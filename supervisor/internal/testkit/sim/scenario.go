@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // scenario is a schedule of faults. The seed determines everything that the schedule leaves open.
@@ -70,13 +70,13 @@ func (p scenario) play(m mutant, tell bool) *world {
 		w.makeZones()
 	}
 	for _, f := range p.faults {
-		w.at(core.Instant(f.at), func() { w.inflict(f) })
+		w.at(cluster.Instant(f.at), func() { w.inflict(f) })
 	}
-	w.run(core.Instant(faultsEnd), nil)
+	w.run(cluster.Instant(faultsEnd), nil)
 	w.endFaults()
 	if m.breaksSomething() || w.rolledBack || w.recordsLost {
 		w.run(
-			w.now.Add(10*core.Second),
+			w.now.Add(10*cluster.Second),
 			nil,
 		) // check safety only: when too many disks have lost data, the cluster cannot recover
 	} else {
@@ -92,19 +92,19 @@ func (p scenario) play(m mutant, tell bool) *world {
 func (w *world) checkRecovery() {
 	healed, limit := w.now, 3*w.longestTTL
 	if slices.ContainsFunc(w.hosts, func(h *host) bool { return h.pg.overruled }) {
-		limit += 3 * (callPatience + core.Second)
+		limit += 3 * (callPatience + cluster.Second)
 	}
 	acknowledging := func() bool { return w.acknowledgesCommits(healed) }
 	w.run(healed.Add(limit), acknowledging)
 	if len(w.judge.violations) == 0 && !w.acknowledgesCommits(healed) {
 		w.judge.fail(w, "no primary %v after the faults ended", limit)
 	}
-	end := healed.Add(20*core.Second + 3*(w.longestTTL-ttl))
+	end := healed.Add(20*cluster.Second + 3*(w.longestTTL-ttl))
 	w.run(end, w.isSettled)
 	if len(w.judge.violations) == 0 && !w.isSettled() {
 		w.judge.fail(w, "not all members stream in time after the faults ended")
 	}
-	w.run(w.now.Add(3*core.Second), nil)
+	w.run(w.now.Add(3*cluster.Second), nil)
 	if len(w.judge.violations) == 0 && !w.isHealthy() {
 		w.judge.fail(w, "does not stay healthy")
 	}

@@ -6,7 +6,7 @@ import (
 	"math/rand"
 	"slices"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
 // lastingFaults contains the faults that are in force on one host for a while.
@@ -35,8 +35,8 @@ var allFaults = append([]faultKind{
 }, lastingFaults...)
 
 const (
-	faultsBegin = 6 * core.Second // the cluster has a primary by then
-	faultsEnd   = 32 * core.Second
+	faultsBegin = 6 * cluster.Second // the cluster has a primary by then
+	faultsEnd   = 32 * cluster.Second
 )
 
 // addTTLChanges adds reloads with another TTL to the faults of every third seed.
@@ -51,7 +51,7 @@ func addTTLChanges(seed int64, faults []fault) []fault {
 			kind:   faultRetime,
 			target: memberNames[r.Intn(3)],
 		}
-		f.duration = core.Span(r.Intn(len(ttls))) * core.Millisecond
+		f.duration = cluster.Span(r.Intn(len(ttls))) * cluster.Millisecond
 		if r.Intn(2) == 0 {
 			f.target = "@renew"
 		}
@@ -78,10 +78,10 @@ func drawFaults(seed int64) (faults []fault, strict bool) {
 	for range 3 + r.Intn(12) {
 		f := fault{
 			at: randomFaultTime(r), kind: kinds[r.Intn(len(kinds))],
-			target: memberNames[r.Intn(3)], duration: core.Span(50+r.Intn(500)) * core.Millisecond,
+			target: memberNames[r.Intn(3)], duration: cluster.Span(50+r.Intn(500)) * cluster.Millisecond,
 		}
 		if r.Intn(2) == 0 {
-			f.duration = core.Span(1+r.Intn(6000)) * core.Millisecond
+			f.duration = cluster.Span(1+r.Intn(6000)) * cluster.Millisecond
 		}
 		if r.Intn(3) == 0 {
 			f.target = "@" + moments[r.Intn(len(moments))]
@@ -92,7 +92,7 @@ func drawFaults(seed int64) (faults []fault, strict bool) {
 		faults = append(faults, f)
 		if r.Intn(2) == 0 && !strict { // faults often come in groups
 			g := f
-			g.at += core.Span(r.Intn(800)) * core.Millisecond
+			g.at += cluster.Span(r.Intn(800)) * cluster.Millisecond
 			g.kind = kinds[r.Intn(len(kinds))]
 			if g.peer = ""; g.kind == faultCutPeer {
 				g.kind = faultCut
@@ -108,14 +108,14 @@ func drawFaults(seed int64) (faults []fault, strict bool) {
 // once hit the member that does something important.
 func drawAmbushes(r *rand.Rand) (faults []fault) {
 	movers := []faultKind{faultKillPG, faultOrphanPG, faultSwitchover, faultPower, faultStop}
-	for at := faultsBegin; at < faultsEnd; at += core.Span(1500+r.Intn(3000)) * core.Millisecond {
+	for at := faultsBegin; at < faultsEnd; at += cluster.Span(1500+r.Intn(3000)) * cluster.Millisecond {
 		moment := "@" + moments[r.Intn(len(moments))]
 		for range 2 + r.Intn(3) {
 			f := fault{
-				at:       at + core.Span(r.Intn(80))*core.Millisecond,
+				at:       at + cluster.Span(r.Intn(80))*cluster.Millisecond,
 				kind:     allFaults[r.Intn(len(allFaults))],
 				target:   moment,
-				duration: core.Span(100+r.Intn(2500)) * core.Millisecond,
+				duration: cluster.Span(100+r.Intn(2500)) * cluster.Millisecond,
 			}
 			if f.kind != faultCutPeer {
 				faults = append(faults, f)
@@ -124,10 +124,10 @@ func drawAmbushes(r *rand.Rand) (faults []fault) {
 		faults = append(
 			faults,
 			fault{
-				at:       at + 100*core.Millisecond,
+				at:       at + 100*cluster.Millisecond,
 				kind:     movers[r.Intn(len(movers))],
 				target:   "@renew",
-				duration: core.Span(100+r.Intn(2000)) * core.Millisecond,
+				duration: cluster.Span(100+r.Intn(2000)) * cluster.Millisecond,
 			},
 		)
 	}
@@ -135,6 +135,6 @@ func drawAmbushes(r *rand.Rand) (faults []fault) {
 }
 
 // randomFaultTime returns when a fault happens, in whole milliseconds.
-func randomFaultTime(r *rand.Rand) core.Span {
-	return faultsBegin + core.Span(r.Int63n(int64(faultsEnd-faultsBegin)))/core.Millisecond*core.Millisecond
+func randomFaultTime(r *rand.Rand) cluster.Span {
+	return faultsBegin + cluster.Span(r.Int63n(int64(faultsEnd-faultsBegin)))/cluster.Millisecond*cluster.Millisecond
 }

@@ -5,13 +5,14 @@ package sim
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
 // startStandby starts PostgreSQL as a standby. Once the postmaster runs, PostgreSQL comes up even
 // if the plugin dies. It accepts connections when its data is consistent.
-func (j *job) startStandby(w *world, took core.Span) {
+func (j *job) startStandby(w *world, took cluster.Span) {
 	h, p := j.h, &j.h.pg
 	if !p.IsStartable() {
 		w.afterOnHost(h, took, func() {
@@ -37,7 +38,7 @@ func (j *job) startStandby(w *world, took core.Span) {
 		p.armed, p.epoch, p.endedByOthers = 0, 0, false
 		p.initProcesses()
 		p.closedUntilPromoted = p.StartedToLead && p.HasHigherSettings && w.chance(0.8)
-		pid, patience := p.PID, 10*core.Second
+		pid, patience := p.PID, 10*cluster.Second
 		if upstream == "" && !j.pluginGone {
 			j.supervisor.plugin.Standalone = &pgmodel.StandaloneStart{PID: pid, SyncNames: p.SyncNames}
 			patience = sessionPatience
@@ -55,7 +56,7 @@ func (j *job) startStandby(w *world, took core.Span) {
 			if upstream != "" {
 				w.afterOnHost(h, stalledStartProof, func() { j.endDivergedStart(w, pid) })
 			}
-			j.awaitCondition(w, 10*core.Second, func() bool {
+			j.awaitCondition(w, 10*cluster.Second, func() bool {
 				p.SyncProven = p.Ready || w.now >= until && w.standaloneStartOf(h) != nil
 				return p.SyncProven
 			})
@@ -65,7 +66,7 @@ func (j *job) startStandby(w *world, took core.Span) {
 
 // stopPostgres shuts PostgreSQL down. Clients that wait for a commit get no answer. Each walsender
 // stays until its standby has all WAL, or until the time is over.
-func (j *job) stopPostgres(w *world, took core.Span) {
+func (j *job) stopPostgres(w *world, took cluster.Span) {
 	h, p := j.h, &j.h.pg
 	pid := p.PID
 	w.afterOnHost(h, took/4, func() {
@@ -81,18 +82,18 @@ func (j *job) stopPostgres(w *world, took core.Span) {
 			w.awaitSenders(h, pid, j.action.Patience)
 		}
 	})
-	j.awaitEnd(w, pid, took+j.action.Patience+core.Second)
+	j.awaitEnd(w, pid, took+j.action.Patience+cluster.Second)
 }
 
 // awaitSenders ends a server that is stopping, once its standbys have all WAL or the time is over.
-func (w *world) awaitSenders(h *host, pid int, left core.Span) {
+func (w *world) awaitSenders(h *host, pid int, left cluster.Span) {
 	p := &h.pg
 	if !p.Running || p.PID != pid || !p.Stopping {
 		return
 	}
 	behind := slices.ContainsFunc(p.senders, func(s *stream) bool { return s.flush < p.WAL.End })
 	if p.Primary && behind && left > 0 {
-		step := w.randomSpan(5*core.Millisecond, 30*core.Millisecond)
+		step := w.randomSpan(5*cluster.Millisecond, 30*cluster.Millisecond)
 		w.afterOnHost(h, step, func() { w.awaitSenders(h, pid, left-step) })
 		return
 	}
@@ -102,19 +103,19 @@ func (w *world) awaitSenders(h *host, pid int, left core.Span) {
 }
 
 // awaitEnd ends the call when the postmaster has ended.
-func (j *job) awaitEnd(w *world, pid int, left core.Span) {
+func (j *job) awaitEnd(w *world, pid int, left cluster.Span) {
 	p := &j.h.pg
 	switch {
 	case j.ended:
 	case (!p.Running || p.PID != pid) && j.h.has(faultSlowStop):
-		late := w.randomSpan(300*core.Millisecond, 1500*core.Millisecond)
+		late := w.randomSpan(300*cluster.Millisecond, 1500*cluster.Millisecond)
 		w.afterOnHost(j.h, late, func() { j.finish(w, core.OutcomeDone, "") })
 	case !p.Running || p.PID != pid:
 		j.finish(w, core.OutcomeDone, "")
 	case j.pluginGone || left <= 0:
 		j.finish(w, core.OutcomeUnknown, "plugin died")
 	default:
-		step := w.randomSpan(10*core.Millisecond, 40*core.Millisecond)
+		step := w.randomSpan(10*cluster.Millisecond, 40*cluster.Millisecond)
 		w.afterOnHost(j.h, step, func() { j.awaitEnd(w, pid, left-step) })
 	}
 }
@@ -136,7 +137,7 @@ func (j *job) whyNotStopped(w *world) string {
 }
 
 // stalledStartProof is when the plugin asks the upstream why a start does not advance.
-const stalledStartProof = 5 * core.Second
+const stalledStartProof = 5 * cluster.Second
 
 // endDivergedStart ends a standby that still accepts no sessions, if its upstream proves that their
 // histories have diverged. The supervisor cannot know this if the end of the WAL was not known.

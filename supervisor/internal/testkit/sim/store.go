@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcsmodel"
 )
@@ -10,11 +11,11 @@ import (
 // store is the DCS. It is linearizable. A view is never changed after it was handed out.
 type store struct {
 	down int
-	view *core.View
+	view *cluster.View
 }
 
 // applyTransaction applies all writes if all compares hold.
-func (w *world) applyTransaction(by string, cs []core.Compare, ws []core.Write) (core.Revision, bool) {
+func (w *world) applyTransaction(by string, cs []cluster.Compare, ws []cluster.Write) (cluster.Revision, bool) {
 	for _, c := range cs {
 		if dcsmodel.RevisionOf(w.store.view, c.Key) != c.Rev && !w.mutant.ignoresKey(c.Key) {
 			return 0, false
@@ -29,10 +30,10 @@ func (w *world) applyTransaction(by string, cs []core.Compare, ws []core.Write) 
 	w.store.view = &v
 	w.judge.checkCohortCovered(w)
 	for _, x := range ws {
-		if b, ok := x.Record.(core.Ballot); ok {
+		if b, ok := x.Record.(cluster.Ballot); ok {
 			w.judge.checkBallot(w, b)
 		}
-		if c, ok := x.Record.(core.Cohort); ok && len(c.Members) > 0 {
+		if c, ok := x.Record.(cluster.Cohort); ok && len(c.Members) > 0 {
 			w.say("%s: cohort of epoch %d is %v with %d", by, c.Epoch, c.Members, c.K)
 		}
 	}
@@ -44,7 +45,7 @@ func (w *world) applyTransaction(by string, cs []core.Compare, ws []core.Write) 
 
 // sendViewTo sends a new view of the DCS to a host. Views arrive in order and may be late. A view
 // is lost if the host cannot reach the DCS.
-func (w *world) sendViewTo(h *host, v *core.View) {
+func (w *world) sendViewTo(h *host, v *cluster.View) {
 	l := h.supervisor
 	if l == nil {
 		return
@@ -59,7 +60,7 @@ func (w *world) sendViewTo(h *host, v *core.View) {
 
 // updateView gives the supervisor a view of the DCS. If the supervisor already has a newer view, it
 // keeps the newer one and only learns that the DCS answers.
-func (w *world) updateView(h *host, l *supervisor, v *core.View) {
+func (w *world) updateView(h *host, l *supervisor, v *cluster.View) {
 	if l.o.View != nil && (l.o.View.Era > v.Era || l.o.View.Era == v.Era && l.o.View.Revision > v.Revision) {
 		v = l.o.View
 	}
@@ -74,11 +75,11 @@ func (w *world) updateView(h *host, l *supervisor, v *core.View) {
 // dcsTimeout returns how long the supervisor waits for an answer of the DCS. This is the timeout of
 // package loop. The mutant deadlineFromAnswer needs a longer timeout, because only late answers
 // show its mistake.
-func (w *world) dcsTimeout() core.Span {
+func (w *world) dcsTimeout() cluster.Span {
 	if w.mutant.deadlineFromAnswer {
-		return 2 * core.Second
+		return 2 * cluster.Second
 	}
-	return 750 * core.Millisecond
+	return 750 * cluster.Millisecond
 }
 
 // readDCS reads the DCS, and repeats this every second. If a read is already under way, another one
@@ -94,7 +95,7 @@ func (w *world) readDCS(h *host) {
 	}
 	l.reading = true
 	over := false
-	done := func(v *core.View, next core.Span) {
+	done := func(v *cluster.View, next cluster.Span) {
 		if over {
 			return
 		}
@@ -105,12 +106,12 @@ func (w *world) readDCS(h *host) {
 				w.updateView(h, l, v)
 			}
 			if l.askAgain {
-				next, l.askAgain = core.Millisecond, false
+				next, l.askAgain = cluster.Millisecond, false
 			}
 			w.after(next, func() { w.deliver(h, l, func() { w.readDCS(h) }) })
 		})
 	}
-	w.after(w.dcsTimeout(), func() { done(nil, 100*core.Millisecond) })
+	w.after(w.dcsTimeout(), func() { done(nil, 100*cluster.Millisecond) })
 	w.after(w.dcsLatency(h, faultSlow), func() {
 		if !w.reachesDCS(h) {
 			return
@@ -118,7 +119,7 @@ func (w *world) readDCS(h *host) {
 		v := w.store.view
 		w.after(w.dcsLatency(h, faultStale), func() {
 			if w.reachesDCS(h) {
-				done(v, core.Second)
+				done(v, cluster.Second)
 			}
 		})
 	})
@@ -134,7 +135,7 @@ func (w *world) sendCommit(h *host, c *core.Commit) {
 	}
 	done := core.Committed{Purpose: c.Purpose, Leader: c.Leader(), Cohort: c.Cohort(), Outcome: core.OutcomeUnknown}
 	over, era, known := false, w.store.view.Era, eraOf(l.o.View)
-	finish := func(o core.Outcome, conflict bool, rev core.Revision) {
+	finish := func(o core.Outcome, conflict bool, rev cluster.Revision) {
 		if over {
 			return
 		}
@@ -165,10 +166,10 @@ func (w *world) sendCommit(h *host, c *core.Commit) {
 	way := w.dcsLatency(h, faultSlow)
 	if !w.reachesDCS(h) {
 		if w.chance(0.5) {
-			w.after(core.Millisecond, func() { finish(core.OutcomeRefused, false, 0) })
+			w.after(cluster.Millisecond, func() { finish(core.OutcomeRefused, false, 0) })
 			return
 		}
-		way = w.randomSpan(0, 4*core.Second) // the request arrives when the network works again
+		way = w.randomSpan(0, 4*cluster.Second) // the request arrives when the network works again
 	}
 	w.after(way, func() {
 		if !w.reachesDCS(h) || era != w.store.view.Era { // a request is lost when its store is replaced

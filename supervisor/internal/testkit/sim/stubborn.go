@@ -5,6 +5,7 @@ package sim
 import (
 	"math/rand"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -38,7 +39,7 @@ func addStubbornFaults(seed int64, faults []fault) []fault {
 			kind:   stubbornFaults[r.Intn(len(stubbornFaults))],
 			target: memberNames[r.Intn(3)],
 		}
-		f.duration = core.Span(100+r.Intn(8000)) * core.Millisecond
+		f.duration = cluster.Span(100+r.Intn(8000)) * cluster.Millisecond
 		if r.Intn(3) == 0 {
 			f.target = "@" + when[r.Intn(len(when))]
 		}

@@ -5,6 +5,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
@@ -13,7 +14,7 @@ import (
 type supervisor struct {
 	state        core.State
 	o            core.Observation
-	rule         core.RuleID
+	rule         cluster.RuleID
 	lanes        map[string]bool
 	job          *job
 	tickPending  bool // a tick is already scheduled
@@ -157,10 +158,10 @@ func (w *world) tick(h *host) {
 func (w *world) crashSupervisor(h *host) {
 	w.say("%s: the supervisor crashes in the middle of a tick", h.name)
 	w.endSupervisor(h)
-	w.afterOnHost(h, w.randomSpan(20*core.Millisecond, 1500*core.Millisecond), func() { w.startSupervisor(h) })
+	w.afterOnHost(h, w.randomSpan(20*cluster.Millisecond, 1500*cluster.Millisecond), func() { w.startSupervisor(h) })
 }
 
-func (w *world) setTimer(h *host, i core.Instant) {
+func (w *world) setTimer(h *host, i cluster.Instant) {
 	l := h.supervisor
 	l.timerVersion++
 	n := l.timerVersion
@@ -187,7 +188,7 @@ func (w *world) executeAction(h *host, a core.Action) {
 		w.setDeadman(h, a)
 	case core.ActRoute:
 	case core.ActHoldBack:
-		w.after(w.randomSpan(core.Millisecond, 4*core.Second), func() {
+		w.after(w.randomSpan(cluster.Millisecond, 4*cluster.Second), func() {
 			w.deliver(h, l, func() { l.o.Poolers.Held = a.Operation })
 		})
 	case core.ActLetGo:

@@ -3,7 +3,7 @@
 package sim
 
 import (
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
@@ -23,11 +23,11 @@ type settings struct {
 }
 
 // rereadDelay returns how long a process takes to read its configuration after a reload.
-func (w *world) rereadDelay(h *host) core.Span {
+func (w *world) rereadDelay(h *host) cluster.Span {
 	if h.has(faultSlowReread) {
-		return w.randomSpan(0, 3*core.Second)
+		return w.randomSpan(0, 3*cluster.Second)
 	}
-	return w.randomSpan(core.Millisecond, 30*core.Millisecond)
+	return w.randomSpan(cluster.Millisecond, 30*cluster.Millisecond)
 }
 
 // setSyncNames writes synchronous_standby_names and reloads PostgreSQL. The processes get the new
@@ -45,7 +45,7 @@ func (w *world) setSyncNames(h *host, names string) {
 		return
 	}
 	n, pid, value := p.conf.version, p.PID, pgmodel.ParseSyncNames(names)
-	w.afterOnHost(h, w.randomSpan(0, 3*core.Millisecond), func() {
+	w.afterOnHost(h, w.randomSpan(0, 3*cluster.Millisecond), func() {
 		if !p.Running || p.PID != pid || p.conf.postmasterVersion >= n {
 			return
 		}
@@ -95,7 +95,7 @@ func (p *server) syncNamesInForce() bool {
 
 // awaitSyncProof waits for the proof that every process has the file's value. At the end it calls
 // the function then with the result: whether the proof came in time.
-func (w *world) awaitSyncProof(j *job, patience core.Span, then func(proven bool)) {
+func (w *world) awaitSyncProof(j *job, patience cluster.Span, then func(proven bool)) {
 	p, pid := &j.h.pg, j.h.pg.PID
 	switch {
 	case j.pluginGone || !p.Running || p.PID != pid || !w.acceptsSessions(j.h):
@@ -112,7 +112,7 @@ func (w *world) awaitSyncProof(j *job, patience core.Span, then func(proven bool
 		}
 		then(w.mutant.ignoresTimeout)
 	default:
-		step := w.randomSpan(2*core.Millisecond, 10*core.Millisecond)
+		step := w.randomSpan(2*cluster.Millisecond, 10*cluster.Millisecond)
 		w.afterOnHost(j.h, step, func() { w.awaitSyncProof(j, patience-step, then) })
 	}
 }

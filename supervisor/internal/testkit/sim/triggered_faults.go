@@ -5,6 +5,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
@@ -36,7 +37,7 @@ func momentOf(a core.Action) string {
 	case l == nil && a.Commit.Purpose == core.CommitCohort:
 		return "cohort"
 	case l == nil && a.Commit.Purpose == core.CommitBallot:
-		if b, ok := a.Commit.Writes[0].Record.(core.Ballot); ok && b.Withdrawn {
+		if b, ok := a.Commit.Writes[0].Record.(cluster.Ballot); ok && b.Withdrawn {
 			return "withdraw"
 		}
 		return "vote"
@@ -64,6 +65,6 @@ func (w *world) triggerFaults(h *host, moment string) {
 		if f.peer == h.name {
 			continue
 		}
-		w.after(f.at%(80*core.Millisecond), func() { w.inflict(f) })
+		w.after(f.at%(80*cluster.Millisecond), func() { w.inflict(f) })
 	}
 }

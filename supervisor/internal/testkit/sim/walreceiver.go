@@ -2,7 +2,7 @@
 
 package sim
 
-import "github.com/pgvigil/pgvigil/supervisor/internal/core"
+import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 
 // recovery is how a standby gets WAL. Its startup process starts walreceivers and restore_command.
 // For this, it uses its own copy of the configuration.
@@ -16,7 +16,7 @@ type recovery struct {
 	// connecting says that a walreceiver is about to connect. restoring says that restore_command
 	// runs.
 	connecting, restoring bool
-	nextTry, nextRestore  core.Instant
+	nextTry, nextRestore  cluster.Instant
 }
 
 // setUpstream sets primary_conninfo and restore_command, and reloads the configuration. An empty
@@ -38,7 +38,7 @@ func (w *world) setUpstream(h *host, upstream string, streamOnly bool) {
 			return
 		}
 		p.recovery.appliedVersion, p.recovery.upstream, p.recovery.archive = n, p.Upstream, p.Restores
-		w.afterOnHost(h, w.randomSpan(0, 20*core.Millisecond), func() {
+		w.afterOnHost(h, w.randomSpan(0, 20*cluster.Millisecond), func() {
 			if r := p.receiver; r != nil && p.PID == pid && r.from.name != p.recovery.upstream {
 				w.endReceiver(r)
 			}
@@ -74,8 +74,8 @@ func (w *world) lookForWAL(h *host) {
 func (w *world) startReceiver(h, up *host) {
 	p, pid := &h.pg, h.pg.PID
 	p.recovery.connecting = true
-	p.recovery.nextTry = w.now.Add(w.randomSpan(100*core.Millisecond, 300*core.Millisecond))
-	w.afterOnHost(h, w.networkDelay(h, up)+w.randomSpan(core.Millisecond, 30*core.Millisecond), func() {
+	p.recovery.nextTry = w.now.Add(w.randomSpan(100*cluster.Millisecond, 300*cluster.Millisecond))
+	w.afterOnHost(h, w.networkDelay(h, up)+w.randomSpan(cluster.Millisecond, 30*cluster.Millisecond), func() {
 		if p.PID != pid {
 			return
 		}
@@ -122,8 +122,8 @@ func (w *world) canSendWAL(up *host) bool {
 func (w *world) restoreWAL(h *host) {
 	p, pid := &h.pg, h.pg.PID
 	p.recovery.restoring = true
-	p.recovery.nextRestore = w.now.Add(w.randomSpan(200*core.Millisecond, 600*core.Millisecond))
-	w.afterOnHost(h, w.randomSpan(5*core.Millisecond, 100*core.Millisecond), func() {
+	p.recovery.nextRestore = w.now.Add(w.randomSpan(200*cluster.Millisecond, 600*cluster.Millisecond))
+	w.afterOnHost(h, w.randomSpan(5*cluster.Millisecond, 100*cluster.Millisecond), func() {
 		if p.PID != pid {
 			return
 		}

@@ -8,6 +8,7 @@ import (
 	"math/rand"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
@@ -22,7 +23,7 @@ var memberNames = []string{"a", "b", "c"}
 // There are two kinds of time. now is the true time, which nobody in the model can see. Each host
 // has its own clock, which is faster or slower.
 type world struct {
-	now             core.Instant
+	now             cluster.Instant
 	rng             *rand.Rand
 	queue           events
 	seq             uint64
@@ -35,7 +36,7 @@ type world struct {
 	triggeredFaults []triggeredFault
 	ticks           int
 	// longestTTL is the longest TTL that any host has had.
-	longestTTL core.Span
+	longestTTL cluster.Span
 	// quorum says that the world has quorum durability. hasArchive says that there is an archive.
 	// archive contains its WAL, one history for each branch. With asynchronous durability there is
 	// none: the archive of this model has the WAL up to the last byte, and a standby would restore
@@ -54,7 +55,7 @@ type world struct {
 
 // event is something that happens at a true time. seq orders events of the same time.
 type event struct {
-	at  core.Instant
+	at  cluster.Instant
 	seq uint64
 	do  func()
 }
@@ -76,18 +77,18 @@ func (e *events) Pop() any {
 }
 
 // ttl is the TTL that every host has at the beginning and after the faults.
-const ttl = 3 * core.Second
+const ttl = 3 * cluster.Second
 
 func newWorld(seed int64, m mutant, durability string, story *strings.Builder) *world {
 	w := &world{
 		rng:        rand.New(rand.NewSource(seed)),
 		hasPoolers: seed%8 == 7,
 		mutant:     m,
-		now:        core.Instant(core.Second),
+		now:        cluster.Instant(cluster.Second),
 		story:      story,
 		longestTTL: ttl,
 	}
-	w.store.view = &core.View{}
+	w.store.view = &cluster.View{}
 	w.judge.allocateMaps()
 	members, adapt := memberNames, func(*core.Policy) {}
 	switch durability {
@@ -100,8 +101,8 @@ func newWorld(seed int64, m mutant, durability string, story *strings.Builder) *
 	for i, name := range members {
 		h := &host{name: name, faults: map[activeFault]int{}, ppm: w.rng.Int63n(10_001) - 5_000, policy: core.Policy{
 			Self: core.Self{Name: name, Instance: "i-" + name, API: name, Host: name, Port: 5432, Priority: 1},
-			TTL:  ttl, DriftPPM: 10_000, MaximumLag: 1 << 20, StopPatience: 2 * core.Second,
-			StartTimeout: 60 * core.Second, Reclone: true,
+			TTL:  ttl, DriftPPM: 10_000, MaximumLag: 1 << 20, StopPatience: 2 * cluster.Second,
+			StartTimeout: 60 * cluster.Second, Reclone: true,
 		}}
 		adapt(&h.policy)
 		if m.wildClocks {
@@ -109,29 +110,29 @@ func newWorld(seed int64, m mutant, durability string, story *strings.Builder) *
 		}
 		h.pg.PID = 1000 * (i + 1)
 		w.hosts = append(w.hosts, h)
-		w.at(w.now.Add(w.randomSpan(0, 200*core.Millisecond)), func() { w.bootHost(h) })
+		w.at(w.now.Add(w.randomSpan(0, 200*cluster.Millisecond)), func() { w.bootHost(h) })
 	}
 	w.advancePostgres()
 	return w
 }
 
 // randomSpan returns a random span.
-func (w *world) randomSpan(from, to core.Span) core.Span {
-	return from + core.Span(w.rng.Int63n(int64(to-from)+1))
+func (w *world) randomSpan(from, to cluster.Span) cluster.Span {
+	return from + cluster.Span(w.rng.Int63n(int64(to-from)+1))
 }
 
 func (w *world) chance(p float64) bool { return w.rng.Float64() < p }
 
-func (w *world) at(t core.Instant, do func()) {
+func (w *world) at(t cluster.Instant, do func()) {
 	w.seq++
 	heap.Push(&w.queue, event{max(t, w.now), w.seq, do})
 }
 
-func (w *world) after(d core.Span, do func()) { w.at(w.now.Add(d), do) }
+func (w *world) after(d cluster.Span, do func()) { w.at(w.now.Add(d), do) }
 
 // run plays events until the given time. It ends earlier if an invariant is violated, or if until
 // reports true.
-func (w *world) run(end core.Instant, until func() bool) {
+func (w *world) run(end cluster.Instant, until func() bool) {
 	for len(w.queue) > 0 && w.queue[0].at <= end && len(w.judge.violations) == 0 {
 		e := heap.Pop(&w.queue).(event)
 		w.now = e.at
@@ -151,8 +152,8 @@ func (w *world) say(format string, args ...any) {
 	}
 }
 
-func (w *world) trueTime(h *host, i core.Instant) core.Instant {
-	return h.bootAt + core.Instant(int64(i-core.Instant(core.Second))/1000*1_000_000/(1_000_000+h.ppm)*1000) + 2000
+func (w *world) trueTime(h *host, i cluster.Instant) cluster.Instant {
+	return h.bootAt + cluster.Instant(int64(i-cluster.Instant(cluster.Second))/1000*1_000_000/(1_000_000+h.ppm)*1000) + 2000
 }
 
 func (w *world) areConnected(a, b *host) bool {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package core
+package cluster
 
 import "fmt"
 
@@ -33,10 +33,12 @@ func (d Span) String() string {
 	return fmt.Sprintf("%s%d.%03ds", sign, d/Second, d%Second/Millisecond)
 }
 
-// longerByDrift returns d × (1 + ppm/10⁶). If this member waits that long on its own clock, at
+// LongerByDrift returns d × (1 + ppm/10⁶). If this member waits that long on its own clock, at
 // least d has passed on the clock of any other member.
-func (d Span) longerByDrift(ppm int64) Span { return d + Span(int64(d)/1_000_000*ppm) }
+func (d Span) LongerByDrift(ppm int64) Span { return d + Span(int64(d)/1_000_000*ppm) }
 
-// shorterByDrift returns d × (1 − ppm/10⁶). If this member stops after that time on its own clock,
+// ShorterByDrift returns d × (1 − ppm/10⁶). If this member stops after that time on its own clock,
 // at most d has passed on the clock of any other member.
-func (d Span) shorterByDrift(ppm int64) Span { return d - Span(int64(d)/1_000_000*ppm) }
+func (d Span) ShorterByDrift(ppm int64) Span { return d - Span(int64(d)/1_000_000*ppm) }
+
+func (d Span) Seconds() float64 { return float64(d) / float64(Second) }
