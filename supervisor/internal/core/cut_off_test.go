@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // Ensure a leader tells the routers that it is cut off if neither the other members nor the DCS
