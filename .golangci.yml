@@ -88,6 +88,16 @@ linters:
             - {pkg: github.com/pgvigil/pgvigil/proto, desc: the loop calls plugins through its own interfaces}
             - {pkg: github.com/hashicorp/hcl, desc: the loop gets its settings from core.Policy}
             - {pkg: os/exec, desc: the loop starts no programs}
+        dcs: # knows neither the loop nor the plugins
+          files: ["**/supervisor/internal/dcs/*.go", "!$test"]
+          list-mode: strict
+          allow:
+            - $gostd
+            - github.com/pgvigil/pgvigil/plugins/sdk/shared
+            - github.com/pgvigil/pgvigil/supervisor/internal/cluster
+            - github.com/pgvigil/pgvigil/supervisor/internal/core
+            - github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata
+            - github.com/pgvigil/pgvigil/supervisor/internal/report/status
         peers:
           files: ["**/supervisor/internal/peers/*.go", "!$test"]
           list-mode: strict

@@ -14,8 +14,8 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/loop"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
 )
 
@@ -30,7 +30,7 @@ func (a *App) giveBack(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	prefix := loop.PatroniPrefix(cfg.Cluster.Namespace, cfg.Cluster.Name)
+	prefix := dcs.PatroniPrefix(cfg.Cluster.Namespace, cfg.Cluster.Name)
 	if prefix != source.KeyPrefix() {
 		return usageErrorf("%s is for the cluster %s of Patroni, and pgvigil did not take over that cluster", file, source.KeyPrefix())
 	}
@@ -84,15 +84,15 @@ func passLeaderKey(ctx context.Context, p *pluginhost.Probe, cfg *config.Config,
 	if err != nil {
 		return err
 	}
-	keys, err := p.Read(ctx, prefix, loop.PatroniLeader)
+	keys, err := p.Read(ctx, prefix, dcs.PatroniLeader)
 	if err != nil {
 		return err
 	}
 	var compares []cluster.Compare
 	for _, kv := range append(records.Keys, keys.Keys...) {
 		switch kv.Key {
-		case prefix + loop.PatroniLeader:
-			if string(kv.Value) != loop.PatroniLockHolder {
+		case prefix + dcs.PatroniLeader:
+			if string(kv.Value) != dcs.PatroniLockHolder {
 				return fmt.Errorf("%s names %q, so Patroni leads already", kv.Key, kv.Value)
 			}
 			compares = append(compares, cluster.Compare{Key: kv.Key, Rev: kv.Rev})
@@ -102,12 +102,12 @@ func passLeaderKey(ctx context.Context, p *pluginhost.Probe, cfg *config.Config,
 	}
 	const needed = 3
 	if len(compares) != needed {
-		return fmt.Errorf("the DCS has no leader key of Patroni, %s%s", prefix, loop.PatroniLeader)
+		return fmt.Errorf("the DCS has no leader key of Patroni, %s%s", prefix, dcs.PatroniLeader)
 	}
 	return p.Commit(ctx, compares, []dcsdata.KeyValue{
-		{Key: prefix + loop.PatroniLeader, Value: []byte(name)},
-		{Key: prefix + loop.PatroniMembers + loop.PatroniLockHolder},
-		{Key: prefix + loop.PatroniMembers + name},
+		{Key: prefix + dcs.PatroniLeader, Value: []byte(name)},
+		{Key: prefix + dcs.PatroniMembers + dcs.PatroniLockHolder},
+		{Key: prefix + dcs.PatroniMembers + name},
 	})
 }
 

@@ -2,7 +2,10 @@
 
 package cluster
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // Keys below "/<namespace>/<cluster>/".
 const (
@@ -25,24 +28,72 @@ const (
 	KeyEvents = "events/"
 )
 
-// AllKeys returns all keys that the core reads. A key that ends with a slash is a directory.
-func AllKeys() []string {
-	return []string{
-		KeyIdentity,
-		KeyConfig,
-		KeyEpoch,
-		KeyLeader,
-		KeyCohort,
-		KeyBallots,
-		KeyOperation,
-		KeyReinits,
-		KeyRestart,
-		KeySchedule,
-		KeyPast,
-		KeySettings,
-		KeyMembers,
-		KeyHistory,
+// KeyClass says how the records of a key are protected against other writers.
+type KeyClass int
+
+const (
+	// UnknownKey is a key that the core does not read.
+	UnknownKey KeyClass = iota
+	// PlainKey is a known key of no other class.
+	PlainKey
+	// DecidingKey has a record that decides who leads. No view is used if it cannot be verified.
+	DecidingKey
+	// RequestKey has what operators asked for. An old copy that is written again is removed.
+	RequestKey
+)
+
+// Slot is the field of a View that holds one record.
+type Slot interface {
+	// Reset empties the field and gives it a revision. It returns a pointer to the record.
+	Reset(Revision) any
+}
+
+// Reset implements Slot.
+func (v *Versioned[T]) Reset(rev Revision) any {
+	*v = Versioned[T]{Rev: rev}
+	return &v.Value
+}
+
+// Key describes a key that the core reads. A directory ends with a slash and has no Slot.
+type Key struct {
+	Name  string
+	Class KeyClass
+	Slot  func(*View) Slot
+}
+
+var keys = []Key{
+	{KeyIdentity, DecidingKey, func(v *View) Slot { return &v.Identity }},
+	{KeyConfig, DecidingKey, func(v *View) Slot { return &v.Config }},
+	{KeyEpoch, DecidingKey, func(v *View) Slot { return &v.Epoch }},
+	{KeyLeader, DecidingKey, func(v *View) Slot { return &v.Leader }},
+	{KeyCohort, DecidingKey, func(v *View) Slot { return &v.Cohort }},
+	{KeyBallots, PlainKey, nil},
+	{KeyOperation, RequestKey, func(v *View) Slot { return &v.Operation }},
+	{KeyReinits, RequestKey, func(v *View) Slot { return &v.Reinits }},
+	{KeyRestart, RequestKey, func(v *View) Slot { return &v.Restart }},
+	{KeySchedule, RequestKey, func(v *View) Slot { return &v.Schedule }},
+	{KeyPast, PlainKey, func(v *View) Slot { return &v.Past }},
+	{KeySettings, RequestKey, func(v *View) Slot { return &v.Settings }},
+	{KeyMembers, PlainKey, nil},
+	{KeyHistory, PlainKey, nil},
+}
+
+// FindKey returns the description of a key or of its directory. It is zero for an unknown key.
+func FindKey(name string) Key {
+	for _, k := range keys {
+		if name == k.Name || k.Slot == nil && strings.HasPrefix(name, k.Name) {
+			return k
+		}
 	}
+	return Key{}
+}
+
+// AllKeys returns all keys that the core reads. A key that ends with a slash is a directory.
+func AllKeys() (names []string) {
+	for _, k := range keys {
+		names = append(names, k.Name)
+	}
+	return names
 }
 
 // KeyMember is the key of a member's record.

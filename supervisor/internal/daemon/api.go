@@ -46,11 +46,11 @@ func (d *Daemon) newAPI(l *loop.Loop, n *notifier) (*api.Server, error) {
 		PlainText: d.Config.PlainTextServices(), Certificates: d.certificates.validUntil, Hindrances: l.Hindrances,
 	}
 	fingerprints := []string{}
-	for _, secret := range l.Seals {
+	for _, secret := range l.DCS.Seals {
 		fingerprints = append(fingerprints, api.Fingerprint(secret))
 	}
 	out.Secrets = func() api.Secrets {
-		secrets := api.Secrets{Fingerprints: fingerprints, Resealed: l.Resealed()}
+		secrets := api.Secrets{Fingerprints: fingerprints, Resealed: l.DCS.Resealed()}
 		if next, err := secretfile.ReadFirstLine(d.Config.Heartbeats.SecretFile + api.NewSecretSuffix); err == nil {
 			secrets.Next = api.Fingerprint([]byte(next))
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon/clustersettings"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon/orphans"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs"
 	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/deadman"
 	"github.com/pgvigil/pgvigil/supervisor/internal/loop"
 	"github.com/pgvigil/pgvigil/supervisor/internal/peers"
@@ -107,8 +108,8 @@ func (d *Daemon) Run(ctx context.Context) error {
 	d.notifications = notifications.New(d.Config.Notify, d.events.Records, d.Log)
 	d.orphans = orphans.New(plugins.host.Postgres(), d.Log)
 	l := d.newLoop(policy, secrets, plugins.host, store, dog, others, notifier)
-	d.settings.Connect(parametersPlugin{plugins.host.Plugin(string(pluginhost.KindPostgres)), l.Reapply}, l)
-	d.events.Connect(l)
+	d.settings.Connect(parametersPlugin{plugins.host.Plugin(string(pluginhost.KindPostgres)), l.Reapply}, l.DCS, l.Wake)
+	d.events.Connect(l.DCS)
 	server, err := d.openAPI(ctx, l, notifier)
 	if err != nil {
 		return err
@@ -197,7 +198,7 @@ func (d *Daemon) configurePlugins(ctx context.Context, c *configurer) error {
 
 func (d *Daemon) newLoop(
 	policy core.Policy,
-	secrets loop.Seals,
+	secrets dcs.Seals,
 	host *pluginhost.Host,
 	store *loop.Store,
 	dog loop.Watchdog,
@@ -206,16 +207,21 @@ func (d *Daemon) newLoop(
 ) *loop.Loop {
 	policy.Self.Instance, policy.Self.Token, policy.Self.Version = store.Instance, store.Token, d.Version
 	policy.Routers = len(d.Config.Routers) > 0
+	name, namespace := d.Config.Cluster.Name, d.Config.Cluster.Namespace
+	client := dcs.New(dcs.Config{
+		Store: host.DCS(), Prefix: namespace + "/" + name + "/", PatroniPrefix: dcs.PatroniPrefix(namespace, name),
+		Self: policy.Self, Seals: secrets, DemandSeals: store.DemandSeals, Sealed: store.Sealed, FirstStart: store.New,
+		EventsChanged: d.events.RecordsChanged, PatroniRuns: d.patroniRuns, Clock: bootNow, Log: d.Log,
+	}, policy.TTL)
 	return loop.New(loop.Config{
-		Cluster: d.Config.Cluster.Name, Namespace: d.Config.Cluster.Namespace, Policy: policy, Seals: secrets,
-		DCS: host.DCS(), Postgres: host.Postgres(), Routers: listRouters(host),
+		Cluster: name, Namespace: namespace, Policy: policy,
+		DCS: client, Postgres: host.Postgres(), Routers: listRouters(host),
 		Fencer:   fencerAdapter{&deadman.Client{RunDir: d.Config.RunDir, DataDir: d.Config.Server.DataDir}},
 		Watchdog: dog, Peers: p, FencingProof: d.fencing.result,
 		Plugins:    func() []status.Plugin { return pluginStatus(host) },
 		Heartbeats: func() status.Heartbeats { return heartbeatCounts(p) },
 		Warnings:   d.warnings, Notified: d.notifications.Notified, Settings: d.settings.Published,
-		EventsChanged: d.events.RecordsChanged, SelfTest: host.Postgres().SelfTest,
-		Clock: bootNow, Store: store, Log: d.Log, PatroniRuns: d.patroniRuns,
+		SelfTest: host.Postgres().SelfTest, Clock: bootNow, Store: store, Log: d.Log,
 		Ticked: func(s *status.Snapshot) {
 			n.onTick(s)
 			d.notifications.OnTick(s)

@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // Ensure the log reports each new leader and the result of each operation once.
 func TestChangesAreLoggedOnce(t *testing.T) {
-	n := newNode(t, "a", newRegister())
+	n := newNode(t, "a", dcstest.New())
 	view := func(holder string, epoch cluster.Epoch, state cluster.OperationState) *cluster.View {
 		v := &cluster.View{}
 		v.Leader.Value.Holder, v.Leader.Value.Epoch = holder, epoch

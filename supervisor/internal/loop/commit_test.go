@@ -11,6 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 func beatCommit(purpose core.CommitPurpose, rev cluster.Revision) *core.Commit {
@@ -39,20 +40,21 @@ func (n *node) committed() []core.Committed {
 // wait for it.
 func TestCommitLanes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
-		n.dcs.set(func(r *register) { r.fault = hangs })
+		n := newNode(t, "a", dcstest.New())
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Hangs })
 		n.startCommit(t.Context(), beatCommit(core.CommitMember, 0))
 		n.startCommit(t.Context(), beatCommit(core.CommitMember, 0))
 		n.startCommit(t.Context(), beatCommit(core.CommitLeader, 0))
 		synctest.Wait()
-		leader, member := n.dcs.under(cluster.KeyLeader), n.dcs.under("members/a")
+		leader, member := n.dcs.Under(cluster.KeyLeader), n.dcs.Under("members/a")
 		if leader != 1 || member != 1 {
 			t.Errorf("under way: %d, %d", leader, member)
 		}
 		began := time.Now()
 		n.lanes.wait()
-		if took := time.Since(began); took != n.dcsTimeout()+retryPause {
-			t.Errorf("lanes free after %s, patience is %s", took, n.dcsTimeout())
+		timeout := time.Duration(n.Policy.TTL / 4)
+		if took := time.Since(began); took != timeout+retryPause {
+			t.Errorf("lanes free after %s, patience is %s", took, timeout)
 		}
 		got := n.committed()
 		if len(got) != 2 {
@@ -73,22 +75,27 @@ func TestCommitLanes(t *testing.T) {
 // reader read the DCS.
 func TestCommitOutcomes(t *testing.T) {
 	cases := map[string]struct {
-		fault fault
+		fault dcstest.Fault
 		rev   cluster.Revision
 		want  core.Committed
 		asks  bool
 	}{
-		"done":     {works, 0, core.Committed{Outcome: core.OutcomeDone, Revision: 1}, false},
-		"conflict": {works, 99, core.Committed{Outcome: core.OutcomeRefused, Conflict: true}, true},
-		"not sent": {down, 0, core.Committed{Outcome: core.OutcomeRefused}, true},
-		"lost":     {loses, 0, core.Committed{Outcome: core.OutcomeUnknown}, true},
+		"done":     {dcstest.Works, 0, core.Committed{Outcome: core.OutcomeDone, Revision: 1}, false},
+		"conflict": {dcstest.Works, 99, core.Committed{Outcome: core.OutcomeRefused, Conflict: true}, true},
+		"not sent": {dcstest.Down, 0, core.Committed{Outcome: core.OutcomeRefused}, true},
+		"lost":     {dcstest.Loses, 0, core.Committed{Outcome: core.OutcomeUnknown}, true},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := newNode(t, "a", newRegister())
-				n.dcs.set(func(r *register) { r.fault = c.fault })
+				n := newNode(t, "a", dcstest.New())
+				go n.DCS.Run(t.Context(), func(*cluster.View) {})
+				pass(10 * latency)
+				before, _ := n.dcs.Counts()
+				n.dcs.Set(func(r *dcstest.Register) { r.Fault = c.fault })
 				n.startCommit(t.Context(), beatCommit(core.CommitLeader, c.rev))
+				pass(10 * latency)
+				after, _ := n.dcs.Counts()
 				n.lanes.wait()
 				all := n.committed()
 				if len(all) != 1 {
@@ -100,7 +107,7 @@ func TestCommitOutcomes(t *testing.T) {
 					got.Leader.Renewal != 7 {
 					t.Errorf("report %+v, want %+v", got, c.want)
 				}
-				if asked := len(n.reader.due) == 1; asked != c.asks {
+				if asked := after > before; asked != c.asks {
 					t.Errorf("reader asked: %t", asked)
 				}
 			})
@@ -113,7 +120,7 @@ func TestCommitOutcomes(t *testing.T) {
 // leads.
 func TestStalePlanNotSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.startCommit(t.Context(), beatCommit(core.CommitLeader, 0))
 		n.lanes.wait()
 		n.startCommit(t.Context(), beatCommit(core.CommitLeader, 0)) // decided while the first commit was in flight

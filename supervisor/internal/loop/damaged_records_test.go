@@ -13,6 +13,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // oddValues are values that may stand anywhere in a damaged record.
@@ -34,7 +35,7 @@ func FuzzDamagedRecords(f *testing.F) {
 }
 
 func damageRecords(t *testing.T, r *rand.Rand) {
-	dcs := newRegister()
+	dcs := dcstest.New()
 	var nodes []*node
 	for _, name := range []string{"a", "b", "c"} {
 		n := newNode(t, name, dcs)
@@ -47,7 +48,7 @@ func damageRecords(t *testing.T, r *rand.Rand) {
 	}
 	pass(5 * time.Second)
 	for range 15 {
-		dcs.set(func(d *register) { d.apply(damageRecord(r, d.keys)) })
+		dcs.Set(func(d *dcstest.Register) { d.Apply(damageRecord(r, d.Keys)) })
 		pass(time.Duration(r.Intn(1500)) * time.Millisecond)
 	}
 	await(t, "a primary", 2*time.Minute, func() bool {

@@ -11,14 +11,16 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // pair returns a leader and a standby with supervisors of their own.
 func pair(t *testing.T) (a, b *node) {
 	t.Helper()
-	a = newNode(t, "a", newRegister())
+	a = newNode(t, "a", dcstest.New())
 	a.start()
 	a.primary()
 	b = newNode(t, "b", a.dcs)
@@ -29,7 +31,7 @@ func pair(t *testing.T) (a, b *node) {
 	})
 	b.start()
 	await(t, "standby", 20*time.Second, func() bool {
-		return record[cluster.Member](a.dcs, cluster.KeyMember("b")).Status == cluster.StatusRunning
+		return dcstest.Record[cluster.Member](a.dcs, cluster.KeyMember("b")).Status == cluster.StatusRunning
 	})
 	pass(2 * time.Second) // b has seen that the leader renews its leadership
 	return a, b
@@ -48,12 +50,12 @@ func TestDismantle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := pair(t)
 		for e := range cluster.Epoch(250) {
-			a.dcs.put(cluster.KeyOfHistory(1000+e), cluster.History{Epoch: 1000 + e})
+			a.dcs.Put(cluster.KeyOfHistory(1000+e), cluster.History{Epoch: 1000 + e})
 		}
 		if _, err := b.Submit(t.Context(), status.Request{Kind: status.Dismantle, DryRun: true}); err != nil {
 			t.Fatal(err)
 		}
-		if record[cluster.Config](a.dcs, cluster.KeyConfig).Dismantling {
+		if dcstest.Record[cluster.Config](a.dcs, cluster.KeyConfig).Dismantling {
 			t.Error("a dry run changed something")
 		}
 		submit(t, b, status.Dismantle)
@@ -68,7 +70,7 @@ func TestDismantle(t *testing.T) {
 		if a.Snapshot().Hold.Epoch == 0 || len(a.ended) > 0 {
 			t.Fatal("the leader has left before the standby")
 		}
-		a.dcs.set(func(r *register) { r.fault = loses })
+		a.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Loses })
 		if err := b.Depart(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -78,13 +80,13 @@ func TestDismantle(t *testing.T) {
 		if err := a.Depart(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		a.dcs.set(func(r *register) { // b has published its events at the last moment
-			r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyEvents + "b", Value: []byte("{}")})
+		a.dcs.Set(func(r *dcstest.Register) { // b has published its events at the last moment
+			r.Apply(dcsdata.KeyValue{Key: prefix + cluster.KeyEvents + "b", Value: []byte("{}")})
 		})
 		if err := a.Depart(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if left := a.dcs.picture(prefix).Keys; len(left) > 0 || !a.Snapshot().Dismantled || b.Snapshot().Dismantled {
+		if left := a.dcs.Picture(prefix).Keys; len(left) > 0 || !a.Snapshot().Dismantled || b.Snapshot().Dismantled {
 			t.Errorf("%d records are left", len(left))
 		}
 		pass(time.Minute)
@@ -108,7 +110,7 @@ func (n *node) beginAgain() {
 	n.start()
 	n.primary()
 	pass(10 * time.Second)
-	if pg, _ := n.pg.state(); pg.PostmasterPID != before.PostmasterPID || record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch != 1 {
+	if pg, _ := n.pg.state(); pg.PostmasterPID != before.PostmasterPID || dcstest.Record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch != 1 {
 		n.t.Errorf("the new cluster has %+v, rule %s", pg, n.rule())
 	}
 }
@@ -123,12 +125,12 @@ func TestDismantlingCancelled(t *testing.T) {
 			t.Fatalf("standby: %v", err)
 		}
 		submit(t, a, status.Resume)
-		if err := b.Depart(t.Context()); !errors.Is(err, errStays) {
+		if err := b.Depart(t.Context()); !errors.Is(err, dcs.ErrStays) {
 			t.Errorf("the standby leaves: %v", err)
 		}
 		b.restart()
 		pass(10 * time.Second)
-		if a.rule() != "P-100" || record[cluster.Member](a.dcs, cluster.KeyMember("b")).Status != cluster.StatusRunning {
+		if a.rule() != "P-100" || dcstest.Record[cluster.Member](a.dcs, cluster.KeyMember("b")).Status != cluster.StatusRunning {
 			t.Errorf("the leader follows %s, the standby %s", a.rule(), b.rule())
 		}
 	})
@@ -142,11 +144,11 @@ func TestDepartWithoutDCS(t *testing.T) {
 		if err := b.result(); !errors.Is(err, ErrDeparts) {
 			t.Fatalf("standby: %v", err)
 		}
-		a.dcs.set(func(r *register) { r.fault = down })
+		a.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Down })
 		if err := b.Depart(t.Context()); err == nil {
 			t.Error("left without the DCS")
 		}
-		a.dcs.set(func(r *register) { r.fault = works })
+		a.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Works })
 		if err := b.Depart(t.Context()); err != nil {
 			t.Error(err)
 		}

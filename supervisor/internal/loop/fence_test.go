@@ -11,12 +11,13 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // Ensure the report after a successful fence contains only what the fence proves.
 func TestFenceReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.handleReport(t.Context(), core.Postgres{
 			Status: cluster.StatusRunning, Role: cluster.RolePrimary, PostmasterPID: 7, SystemID: 1, LSN: 500, Timeline: 2,
 			Senders: []core.Sender{{Member: "b"}},
@@ -37,7 +38,7 @@ func TestFenceReport(t *testing.T) {
 // report does.
 func TestReportFromBeforeTheFence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		before := n.clock()
 		n.fencePostgres(t.Context())
 		n.lanes.wait()
@@ -62,11 +63,11 @@ func TestReportFromBeforeTheFence(t *testing.T) {
 // dead.
 func TestFenceRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
 		n.pg.change(func(s *server) { s.fenceErr = errors.New("a process does not die") })
-		n.dcs.set(func(r *register) { r.fault = hangs })
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Hangs })
 		await(t, "first attempt", 4*time.Second, func() bool { return n.journal.count("fencing failed") > 0 })
 		first := n.journal.count("fencing failed")
 		pass(2 * time.Second)
@@ -84,7 +85,7 @@ func TestFenceRetried(t *testing.T) {
 // Ensure a fence that has begun is completed even if the supervisor is ending.
 func TestFenceOutlivesContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.pg.fenceTakes = time.Second
 		ctx, cancel := context.WithCancel(t.Context())
 		n.fencePostgres(ctx)
@@ -99,7 +100,7 @@ func TestFenceOutlivesContext(t *testing.T) {
 // Ensure a fence that hangs ends after its time limit, so that it can be tried again.
 func TestFenceTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.pg.fenceTakes = time.Hour
 		n.fencePostgres(t.Context())
 		began := time.Now()
@@ -117,7 +118,7 @@ func running(pid int) core.Postgres {
 // Ensure the loop reads the launcher's state only when PostgreSQL was restarted.
 func TestDeadmanProbed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		asked := 0
 		n.pg.armed, n.pg.ask = 42, func() { asked++ }
 		for _, pid := range []int{7, 7, 8, 8} {
@@ -145,7 +146,7 @@ func TestDeadmanProbed(t *testing.T) {
 // Ensure the answer of an old launcher does not count for the next one.
 func TestAnswerOfAnotherLauncher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.pg.armed = 42
 		n.pg.ask = func() {
 			n.pg.ask = nil
@@ -163,7 +164,7 @@ func TestAnswerOfAnotherLauncher(t *testing.T) {
 // Ensure the deadman is reported as armed only after the launcher has confirmed it.
 func TestArmedAfterConfirmation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.handleReport(t.Context(), running(7))
 		n.lanes.wait()
 		n.setDeadman(t.Context(), core.Action{Kind: core.ActArm, Until: 99})
@@ -189,7 +190,7 @@ func TestArmedAfterConfirmation(t *testing.T) {
 // Ensure PostgreSQL is not opened while the deadman cannot be armed.
 func TestNoPromotionUnarmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.pg.armErr = errors.New("refused")
 		n.start()
 		pass(20 * time.Second)

@@ -5,7 +5,6 @@ package loop
 import (
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // evil returns records that a client without the secret could write under a key: some name another
@@ -48,8 +48,8 @@ func evil(t *testing.T, key string) [][]byte {
 
 // share gives a node the secret of its cluster. The node must not have started yet.
 func (n *node) share(secret string) {
-	n.seals = Seals{[]byte(secret)}
-	n.reader.seals = n.seals
+	n.seals = seals{[]byte(secret)}
+	n.DCS.Seals = n.seals
 }
 
 // TestForeignRecordsThatDecide overwrites each record that decides who leads. The primary must keep
@@ -59,15 +59,15 @@ func TestForeignRecordsThatDecide(t *testing.T) {
 		for i, value := range evil(t, key) {
 			t.Run(fmt.Sprint(key, " ", i), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					dcs := newRegister()
+					dcs := dcstest.New()
 					a, b := startPair(t, dcs, "the secret of the cluster")
-					epoch := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
-					dcs.set(func(r *register) { r.apply(dcsdata.KeyValue{Key: prefix + key, Value: value}) })
+					epoch := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
+					dcs.Set(func(r *dcstest.Register) { r.Apply(dcsdata.KeyValue{Key: prefix + key, Value: value}) })
 					await(t, "records written anew", 10*time.Second, func() bool {
-						l := record[cluster.Leader](dcs, cluster.KeyLeader)
+						l := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader)
 						return l.Holder == "a" && l.Epoch > epoch &&
-							record[cluster.Identity](dcs, cluster.KeyIdentity).SystemID == 7001 &&
-							!record[cluster.Config](dcs, cluster.KeyConfig).Paused &&
+							dcstest.Record[cluster.Identity](dcs, cluster.KeyIdentity).SystemID == 7001 &&
+							!dcstest.Record[cluster.Config](dcs, cluster.KeyConfig).Paused &&
 							a.rule() == "P-100"
 					})
 					pass(3 * time.Second)
@@ -84,24 +84,24 @@ func TestForeignRecordsThatDecide(t *testing.T) {
 // transaction may remove, and then overwrites a record that decides who leads.
 func TestFloodOfForeignRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		a := newNode(t, "a", dcs)
 		a.share("the secret of the cluster")
 		a.start()
 		a.primary()
-		epoch := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
-		dcs.set(func(r *register) {
+		epoch := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
+		dcs.Set(func(r *dcstest.Register) {
 			for i := range 200 {
-				r.apply(dcsdata.KeyValue{Key: fmt.Sprint(prefix, "members/evil", i), Value: []byte("{}")})
-				r.apply(dcsdata.KeyValue{Key: fmt.Sprint(prefix, "junk/", i), Value: []byte("{}")})
+				r.Apply(dcsdata.KeyValue{Key: fmt.Sprint(prefix, "members/evil", i), Value: []byte("{}")})
+				r.Apply(dcsdata.KeyValue{Key: fmt.Sprint(prefix, "junk/", i), Value: []byte("{}")})
 			}
-			r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyLeader, Value: []byte("nonsense")})
+			r.Apply(dcsdata.KeyValue{Key: prefix + cluster.KeyLeader, Value: []byte("nonsense")})
 		})
 		await(t, "records written anew", 10*time.Second, func() bool {
-			l := record[cluster.Leader](dcs, cluster.KeyLeader)
+			l := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader)
 			return l.Holder == "a" && l.Epoch > epoch && a.rule() == "P-100"
 		})
-		if said := a.journal.count("record in the dcs ignored"); said > maxComplaints {
+		if said := a.journal.count("record in the dcs ignored"); said > 100 {
 			t.Errorf("%d complaints", said)
 		}
 		if a.pg.killedIn > 0 {
@@ -111,7 +111,7 @@ func TestFloodOfForeignRecords(t *testing.T) {
 }
 
 // startPair starts the primary a and the standby b. If the secret is not empty, both have it.
-func startPair(t *testing.T, dcs *register, secret string) (a, b *node) {
+func startPair(t *testing.T, dcs *dcstest.Register, secret string) (a, b *node) {
 	t.Helper()
 	a, b = newNode(t, "a", dcs), newNode(t, "b", dcs)
 	if secret != "" {
@@ -121,7 +121,7 @@ func startPair(t *testing.T, dcs *register, secret string) (a, b *node) {
 	a.start()
 	a.primary()
 	b.start()
-	await(t, "second member", 10*time.Second, func() bool { return record[cluster.Member](dcs, "members/b").Name == "b" })
+	await(t, "second member", 10*time.Second, func() bool { return dcstest.Record[cluster.Member](dcs, "members/b").Name == "b" })
 	return a, b
 }
 
@@ -129,14 +129,14 @@ func startPair(t *testing.T, dcs *register, secret string) (a, b *node) {
 // must keep running. In the end no member may accept a record without a seal, even after a restart.
 func TestSecretAddedMemberByMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		a, b := startPair(t, dcs, "")
-		epoch := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
+		epoch := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
 		for _, n := range []*node{b, a} {
-			n.seals = Seals{[]byte("the secret of the cluster")}
+			n.seals = seals{[]byte("the secret of the cluster")}
 			n.restart()
 			pass(5 * time.Second)
-			if l := record[cluster.Leader](dcs, cluster.KeyLeader); l.Holder != "a" || l.Epoch != epoch ||
+			if l := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader); l.Holder != "a" || l.Epoch != epoch ||
 				a.pg.killedIn > 0 ||
 				a.rule() != "P-100" {
 				t.Fatalf("after %s: %+v, killed %d times, %s", n.name, l, a.pg.killedIn, a.rule())
@@ -149,10 +149,10 @@ func TestSecretAddedMemberByMember(t *testing.T) {
 		a.start()
 		leader := a
 		await(t, "the next leadership, whose records are all sealed", 20*time.Second, func() bool {
-			if record[cluster.Leader](dcs, cluster.KeyLeader).Holder == "b" {
+			if dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader).Holder == "b" {
 				leader = b
 			}
-			return record[cluster.Leader](dcs, cluster.KeyLeader).Epoch > epoch && leader.rule() == "P-100"
+			return dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader).Epoch > epoch && leader.rule() == "P-100"
 		})
 		for _, n := range []*node{a, b} {
 			await(t, n.name+" demands seals", time.Minute, func() bool {
@@ -161,14 +161,14 @@ func TestSecretAddedMemberByMember(t *testing.T) {
 			})
 		}
 		b.restart()
-		epoch = record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
-		dcs.set(
-			func(r *register) {
-				r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyLeader, Value: evil(t, cluster.KeyLeader)[0]})
+		epoch = dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
+		dcs.Set(
+			func(r *dcstest.Register) {
+				r.Apply(dcsdata.KeyValue{Key: prefix + cluster.KeyLeader, Value: evil(t, cluster.KeyLeader)[0]})
 			},
 		)
 		await(t, "records written anew", 10*time.Second, func() bool {
-			l := record[cluster.Leader](dcs, cluster.KeyLeader)
+			l := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader)
 			return l.Holder == leader.name && l.Epoch > epoch && leader.rule() == "P-100"
 		})
 	})
@@ -178,19 +178,21 @@ func TestSecretAddedMemberByMember(t *testing.T) {
 // starts. The supervisors must still accept no such record.
 func TestForeignRecordBeforeTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
-		dcs.set(func(r *register) { r.apply(dcsdata.KeyValue{Key: prefix + "members/evil", Value: []byte("{}")}) })
+		dcs := dcstest.New()
+		dcs.Set(func(r *dcstest.Register) {
+			r.Apply(dcsdata.KeyValue{Key: prefix + "members/evil", Value: []byte("{}")})
+		})
 		a, b := startPair(t, dcs, "the secret of the cluster")
 		pass(5 * time.Second)
 		b.restart()
-		epoch := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
-		dcs.set(
-			func(r *register) {
-				r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyLeader, Value: evil(t, cluster.KeyLeader)[0]})
+		epoch := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
+		dcs.Set(
+			func(r *dcstest.Register) {
+				r.Apply(dcsdata.KeyValue{Key: prefix + cluster.KeyLeader, Value: evil(t, cluster.KeyLeader)[0]})
 			},
 		)
 		await(t, "records written anew", 10*time.Second, func() bool {
-			l := record[cluster.Leader](dcs, cluster.KeyLeader)
+			l := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader)
 			return l.Holder == "a" && l.Epoch > epoch && a.rule() == "P-100"
 		})
 		if a.pg.killedIn > 0 {
@@ -203,18 +205,18 @@ func TestForeignRecordBeforeTheCluster(t *testing.T) {
 // out, and must remove the record.
 func TestReplayedOperation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		a, b := startPair(t, dcs, "the secret of the cluster")
 		pass(time.Second)
 		if _, err := a.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"}); err != nil {
 			t.Fatal(err)
 		}
-		old := dcs.value(cluster.KeyReinits)
+		old := dcs.Value(cluster.KeyReinits)
 		await(t, "end of the operation", 10*time.Second, func() bool {
-			return record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
+			return dcstest.Record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
 		})
 		pass(time.Second)
-		dcs.set(func(r *register) { r.apply(dcsdata.KeyValue{Key: prefix + cluster.KeyReinits, Value: old}) })
+		dcs.Set(func(r *dcstest.Register) { r.Apply(dcsdata.KeyValue{Key: prefix + cluster.KeyReinits, Value: old}) })
 		for range 100 {
 			pass(50 * time.Millisecond)
 			for _, n := range []*node{a, b} {
@@ -223,49 +225,14 @@ func TestReplayedOperation(t *testing.T) {
 				}
 			}
 		}
-		await(t, "end of the old record", 30*time.Second, func() bool { return dcs.value(cluster.KeyReinits) == nil })
+		await(t, "end of the old record", 30*time.Second, func() bool { return dcs.Value(cluster.KeyReinits) == nil })
 		if _, err := a.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"}); err != nil {
 			t.Errorf("a new operation: %v", err)
 		}
 		await(t, "end of the new operation", 10*time.Second, func() bool {
-			return record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
+			return dcstest.Record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
 		})
 	})
-}
-
-// TestReplayedBallot reads a ballot, then its withdrawal, and then the ballot again.
-func TestReplayedBallot(t *testing.T) {
-	c := &codec{
-		prefix: "/x/", log: slog.New(slog.DiscardHandler), complaints: &complaints{}, believed: &believed{},
-		seals: Seals{[]byte("secret")}, strict: true, self: "a",
-	}
-	write := func(b cluster.Ballot, seen cluster.Revision) []byte {
-		kvs, err := c.encodeWrites([]cluster.Write{{Key: cluster.KeyBallot("b"), Record: b}}, seen)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return kvs[0].Value
-	}
-	cast, withdrawn := write(cluster.Ballot{Epoch: 3, LSN: 9}, 10), write(cluster.Ballot{Epoch: 3, Withdrawn: true}, 12)
-	for _, step := range []struct {
-		value []byte
-		rev   cluster.Revision
-		want  int // ballots in the view
-	}{{cast, 11, 1}, {cast, 11, 1}, {withdrawn, 13, 1}, {cast, 14, 0}, {withdrawn, 13, 1}} {
-		v, _ := c.buildView(
-			dcsdata.ReadResult{Revision: 20, Keys: []dcsdata.KeyValue{{Key: "/x/ballots/b",
-				Value: step.value, Rev: step.rev}}},
-		)
-		if len(v.Ballots) != step.want {
-			t.Errorf("%s at revision %d: %d ballots", step.value, step.rev, len(v.Ballots))
-		}
-	}
-	c.believed.forget() // the DCS was restored from a backup
-	if v, _ := c.buildView(
-		dcsdata.ReadResult{Revision: 14, Keys: []dcsdata.KeyValue{{Key: "/x/ballots/b", Value: cast, Rev: 14}}},
-	); len(v.Ballots) != 1 {
-		t.Error("the ballot in the backup is not believed")
-	}
 }
 
 // TestSecretReplacedMemberByMember replaces the secret of a running cluster in the three steps of
@@ -273,7 +240,7 @@ func TestReplayedBallot(t *testing.T) {
 // The leadership must go on, even if its epoch began long before.
 func TestSecretReplacedMemberByMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		old, fresh := []byte("the secret of the cluster"), []byte("the next secret of the cluster")
 		a, b := startPair(t, dcs, string(old))
 		pass(time.Second)
@@ -281,15 +248,15 @@ func TestSecretReplacedMemberByMember(t *testing.T) {
 			t.Fatal(err)
 		}
 		await(t, "end of the operation", 10*time.Second, func() bool {
-			return record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
+			return dcstest.Record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
 		})
-		epoch := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
-		for _, secrets := range []Seals{{old, fresh}, {fresh, old}, {fresh}} {
+		epoch := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
+		for _, secrets := range []seals{{old, fresh}, {fresh, old}, {fresh}} {
 			for _, n := range []*node{b, a} {
 				n.seals = secrets
 				n.restart()
 				pass(5 * time.Second)
-				if l := record[cluster.Leader](dcs, cluster.KeyLeader); l.Holder != "a" || l.Epoch != epoch ||
+				if l := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader); l.Holder != "a" || l.Epoch != epoch ||
 					a.pg.killedIn > 0 || a.rule() != "P-100" {
 					t.Fatalf("after %s: %+v, killed %d times, %s", n.name, l, a.pg.killedIn, a.rule())
 				}
@@ -308,21 +275,21 @@ func TestSecretReplacedMemberByMember(t *testing.T) {
 // leader must try again at once, because an operator may soon remove the former secret.
 func TestSealedAgainAfterConflict(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		old, fresh := []byte("the secret of the cluster"), []byte("the next secret of the cluster")
 		a, b := startPair(t, dcs, string(old))
-		b.seals = Seals{old, fresh}
+		b.seals = seals{old, fresh}
 		b.restart()
 		pass(time.Second)
-		a.seals = Seals{fresh, old}
+		a.seals = seals{fresh, old}
 		gate := make(chan struct{})
-		dcs.set(func(r *register) { r.gate = gate })
+		dcs.Set(func(r *dcstest.Register) { r.Gate = gate })
 		a.restart()
 		pass(100 * time.Millisecond)
-		dcs.set(func(r *register) { r.gate = nil; r.apply(r.keys[prefix+cluster.KeyLeader]) })
+		dcs.Set(func(r *dcstest.Register) { r.Gate = nil; r.Apply(r.Keys[prefix+cluster.KeyLeader]) })
 		close(gate)
 		await(t, "new seal", time.Second, func() bool {
-			return !a.seals.isFormerSeal(prefix+cluster.KeyEpoch, dcs.value(cluster.KeyEpoch))
+			return a.seals[:1].Check(prefix+cluster.KeyEpoch, dcs.Value(cluster.KeyEpoch)) == nil
 		})
 	})
 }
@@ -331,53 +298,21 @@ func TestSealedAgainAfterConflict(t *testing.T) {
 // cluster.
 func TestWrongSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		a, b := newNode(t, "a", dcs), newNode(t, "b", dcs)
 		a.share("the secret of the cluster")
 		b.share("another secret")
 		a.start()
 		a.primary()
-		before := record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
+		before := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader).Epoch
 		b.start()
 		pass(20 * time.Second)
-		if now := record[cluster.Leader](dcs, cluster.KeyLeader); now.Holder != "a" || now.Epoch != before ||
-			record[cluster.Member](dcs, "members/b").Name != "" {
+		if now := dcstest.Record[cluster.Leader](dcs, cluster.KeyLeader); now.Holder != "a" || now.Epoch != before ||
+			dcstest.Record[cluster.Member](dcs, "members/b").Name != "" {
 			t.Errorf("%+v", now)
 		}
 		if b.journal.count("does not have")+b.journal.count("secret of this host") == 0 {
 			t.Errorf("said\n%s", b.journal)
 		}
 	})
-}
-
-// TestSealDetectsChanges changes sealed records in every way that a seal must detect.
-func TestSealDetectsChanges(t *testing.T) {
-	s, old := Seals{[]byte("new"), []byte("old")}, Seals{[]byte("old")}
-	good := s.addSeal("/x/leader", []byte(`{"a":1}`))
-	var back struct{ A int }
-	if err := json.Unmarshal(good, &back); err != nil || back.A != 1 {
-		t.Errorf("%s: %v", good, err)
-	}
-	for name, c := range map[string]struct {
-		seals Seals
-		key   string
-		value []byte
-		want  bool
-	}{
-		"good":            {s, "/x/leader", good, true},
-		"former secret":   {s, "/x/leader", old.addSeal("/x/leader", []byte(`{"a":1}`)), true},
-		"no secret here":  {nil, "/x/leader", []byte(`{"a":1}`), true},
-		"another secret":  {old, "/x/leader", good, false},
-		"another key":     {s, "/x/epoch", good, false},
-		"another cluster": {s, "/y/leader", good, false},
-		"changed":         {s, "/x/leader", []byte(strings.Replace(string(good), "1", "2", 1)), false},
-		"added to":        {s, "/x/leader", []byte(strings.TrimSuffix(string(good), "}") + `,"a":2}`), false},
-		"no seal":         {s, "/x/leader", []byte(`{"a":1}`), false},
-		"empty":           {s, "/x/leader", nil, false},
-		"only a seal":     {s, "/x/leader", []byte(`,"seal":"`), false},
-	} {
-		if err := c.seals.checkSeal(c.key, c.value); (err == nil) != c.want {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // newer is a record or a file of a later release.
@@ -27,19 +28,19 @@ func TestRecordOfNewerRelease(t *testing.T) {
 		for _, secret := range []string{"", "the secret of the cluster"} {
 			t.Run(key+" "+secret, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					dcs := newRegister()
+					dcs := dcstest.New()
 					a, b := startPair(t, dcs, secret)
 					_ = a.crash()
-					value := b.seals.addSeal(prefix+key, []byte(newer))
-					dcs.set(func(r *register) { r.apply(dcsdata.KeyValue{Key: prefix + key, Value: value}) })
-					before := dcs.picture(prefix)
+					value := b.seals.Add(prefix+key, []byte(newer))
+					dcs.Set(func(r *dcstest.Register) { r.Apply(dcsdata.KeyValue{Key: prefix + key, Value: value}) })
+					before := dcs.Picture(prefix)
 					pass(20 * time.Second)
 					for _, kv := range before.Keys {
-						if name := strings.TrimPrefix(kv.Key, prefix); name != "members/b" && !bytes.Equal(dcs.value(name), kv.Value) {
-							t.Errorf("%s was %s and is %s", name, kv.Value, dcs.value(name))
+						if name := strings.TrimPrefix(kv.Key, prefix); name != "members/b" && !bytes.Equal(dcs.Value(name), kv.Value) {
+							t.Errorf("%s was %s and is %s", name, kv.Value, dcs.Value(name))
 						}
 					}
-					if said := b.dcsProblem(); !strings.Contains(said, key+": format 2 of a newer pgvigil") {
+					if said := b.DCS.Problem(); !strings.Contains(said, key+": format 2 of a newer pgvigil") {
 						t.Errorf("said %q", said)
 					}
 				})
@@ -52,14 +53,14 @@ func TestRecordOfNewerRelease(t *testing.T) {
 // newer format stops the leader.
 func TestMemberOfNewerRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		a, _ := startPair(t, dcs, "the secret of the cluster")
-		dcs.set(func(r *register) {
-			r.apply(dcsdata.KeyValue{Key: prefix + "members/c", Value: a.seals.addSeal(prefix+"members/c", []byte(newer))},
+		dcs.Set(func(r *dcstest.Register) {
+			r.Apply(dcsdata.KeyValue{Key: prefix + "members/c", Value: a.seals.Add(prefix+"members/c", []byte(newer))},
 				dcsdata.KeyValue{Key: prefix + cluster.KeySchedule, Value: []byte(newer)})
 		})
 		pass(20 * time.Second)
-		if a.rule() != "P-100" || a.dcsProblem() != "" || a.journal.count("format 2 of a newer pgvigil") != 1 {
+		if a.rule() != "P-100" || a.DCS.Problem() != "" || a.journal.count("format 2 of a newer pgvigil") != 1 {
 			t.Errorf("%s, said\n%s", a.rule(), a.journal)
 		}
 	})
@@ -87,9 +88,9 @@ func TestFileOfNewerRelease(t *testing.T) {
 // TestEverythingHasAFormat looks at what a cluster stores.
 func TestEverythingHasAFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		a, _ := startPair(t, dcs, "the secret of the cluster")
-		all := dcs.picture(prefix).Keys
+		all := dcs.Picture(prefix).Keys
 		for _, path := range []string{a.Store.runFile, a.Store.stateFile} {
 			text, _ := os.ReadFile(path)
 			all = append(all, dcsdata.KeyValue{Key: path, Value: text})
@@ -106,21 +107,21 @@ func TestEverythingHasAFormat(t *testing.T) {
 // the records that no leadership writes again.
 func TestSecretKeepsOldRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		a, b := startPair(t, dcs, "")
 		pass(time.Second)
 		if _, err := a.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"}); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "end of the operation", 10*time.Second, func() bool {
-			return record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
+			return dcstest.Record[cluster.Reinits](dcs, cluster.KeyReinits).Of("b").State == cluster.Done
 		})
 		done := cluster.Operation{ID: "1", Kind: cluster.Switchover, From: "b", To: "a", State: cluster.Done}
-		dcs.put(cluster.KeyOperation, done)
-		dcs.put(cluster.KeyRestart, cluster.RollingRestart{Operation: done})
-		dcs.put(cluster.KeyPast, cluster.PastOperations{Operations: []cluster.PastOperation{{Operation: done}}})
-		dcs.put(cluster.KeySchedule, cluster.Schedule{Operations: []cluster.ScheduledOperation{{Operation: done}}})
-		dcs.put(cluster.KeySettings, cluster.ClusterSettings{Revisions: []cluster.SettingsRevision{{Number: 1, State: cluster.Done}}})
+		dcs.Put(cluster.KeyOperation, done)
+		dcs.Put(cluster.KeyRestart, cluster.RollingRestart{Operation: done})
+		dcs.Put(cluster.KeyPast, cluster.PastOperations{Operations: []cluster.PastOperation{{Operation: done}}})
+		dcs.Put(cluster.KeySchedule, cluster.Schedule{Operations: []cluster.ScheduledOperation{{Operation: done}}})
+		dcs.Put(cluster.KeySettings, cluster.ClusterSettings{Revisions: []cluster.SettingsRevision{{Number: 1, State: cluster.Done}}})
 		pass(time.Second)
 		past := func(n *node) []any {
 			v := n.Snapshot().View
@@ -129,7 +130,7 @@ func TestSecretKeepsOldRecords(t *testing.T) {
 		}
 		before := past(b)
 		for _, n := range []*node{b, a} {
-			n.seals = Seals{[]byte("the secret of the cluster")}
+			n.seals = seals{[]byte("the secret of the cluster")}
 			n.restart()
 			pass(5 * time.Second)
 		}
@@ -154,13 +155,13 @@ func TestSecretKeepsOldRecords(t *testing.T) {
 // somebody else wrote.
 func TestForeignRecordGetsNoSeal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		a, _ := startPair(t, dcs, "the secret of the cluster")
-		dcs.put(cluster.KeyOperation, cluster.Operation{ID: "evil", Kind: cluster.Failover, To: "b", State: cluster.Pending})
+		dcs.Put(cluster.KeyOperation, cluster.Operation{ID: "evil", Kind: cluster.Failover, To: "b", State: cluster.Pending})
 		a.seals = append(a.seals, []byte("the next secret of the cluster"))
 		a.restart()
 		pass(20 * time.Second)
-		if value := dcs.value(cluster.KeyOperation); a.seals.checkSeal(prefix+cluster.KeyOperation, value) == nil {
+		if value := dcs.Value(cluster.KeyOperation); a.seals.Check(prefix+cluster.KeyOperation, value) == nil {
 			t.Errorf("sealed: %s", value)
 		}
 	})

@@ -10,12 +10,13 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // Ensure the heartbeats of a leader say that it cannot serve while a tick hangs, and no longer.
 func TestTickHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.Policy.TTL = 30 * cluster.Second // the leadership outlasts the hang
 		n.quorum()
 		hang, works := make(chan struct{}), make(chan struct{})

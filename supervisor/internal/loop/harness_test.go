@@ -13,11 +13,16 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging/logtest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
-const prefix = "/service/demo/"
+const prefix = dcstest.Prefix
+
+// seals spares the tests the name of the package, which they use for the register.
+type seals = dcs.Seals
 
 // bubbleClock returns a CLOCK_BOOTTIME that follows the time of the synctest bubble.
 func bubbleClock() Clock {
@@ -38,14 +43,14 @@ type node struct {
 	t       *testing.T
 	name    string
 	boot    string
-	dcs     *register
+	dcs     *dcstest.Register
 	pg      *server
 	dog     *dog
 	peers   *peers
 	router  *router
 	journal *journal
 	clock   Clock
-	seals   Seals
+	seals   seals
 	run     string // directories
 	state   string
 
@@ -53,7 +58,7 @@ type node struct {
 	ended  chan error
 }
 
-func newNode(t *testing.T, name string, dcs *register) *node {
+func newNode(t *testing.T, name string, dcs *dcstest.Register) *node {
 	t.Helper()
 	dir := t.TempDir()
 	n := &node{
@@ -79,8 +84,7 @@ func (n *node) renew() {
 		n.t.Fatal(err)
 	}
 	n.Loop = New(Config{
-		Seals:   n.seals,
-		Cluster: "demo", Namespace: "/service", DCS: n.dcs, Postgres: n.pg, Routers: []Router{n.router}, Fencer: n.pg,
+		Cluster: "demo", Namespace: "/service", Postgres: n.pg, Routers: []Router{n.router}, Fencer: n.pg,
 		Watchdog: n.dog, Peers: n.peers, Plugins: func() []status.Plugin { return nil },
 		Heartbeats: func() status.Heartbeats { return status.Heartbeats{} }, Clock: n.clock,
 		Store: store,
@@ -99,6 +103,11 @@ func (n *node) renew() {
 			StartTimeout: 60 * cluster.Second, Reclone: true, Routers: true,
 		},
 	})
+	n.DCS = dcs.New(dcs.Config{
+		Store: n.dcs, Prefix: prefix, Self: n.Policy.Self,
+		Seals: n.seals, DemandSeals: store.DemandSeals, Sealed: store.Sealed, FirstStart: store.New,
+		EventsChanged: func() {}, Clock: n.clock, Log: n.Log,
+	}, n.Policy.TTL)
 	n.t.Cleanup(func() { store.Close() })
 }
 
@@ -155,7 +164,7 @@ func (n *node) primary() {
 	await(n.t, "primary", 20*time.Second, func() bool {
 		s := n.Snapshot()
 		return s != nil && s.Reason.Rule == "P-100" && s.View != nil && len(s.View.History) > 0 &&
-			record[cluster.Member](n.dcs, "members/"+n.name).Role == cluster.RolePrimary
+			dcstest.Record[cluster.Member](n.dcs, "members/"+n.name).Role == cluster.RolePrimary
 	})
 }
 
@@ -171,16 +180,4 @@ func look[T any](mu *sync.Mutex, at *T) T {
 	mu.Lock()
 	defer mu.Unlock()
 	return *at
-}
-
-// counts returns how many reads and watches the register has received.
-func (r *register) counts() (reads, watches int) {
-	return look(&r.mu, &r.reads), look(&r.mu, &r.watches)
-}
-
-// under returns how many commits of a key are in flight.
-func (r *register) under(key string) int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.flying[prefix+key]
 }

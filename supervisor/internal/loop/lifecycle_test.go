@@ -18,18 +18,19 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // Ensure the other members learn the warnings of this host, and that they are over.
 func TestWarningsInRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		var warnings atomic.Pointer[[]string]
 		warnings.Store(&[]string{"a certificate ends soon"})
 		n.Warnings = func() []string { return *warnings.Load() }
 		n.start()
 		n.primary()
-		published := func() []string { return record[cluster.Member](n.dcs, cluster.KeyMember("a")).Warnings }
+		published := func() []string { return dcstest.Record[cluster.Member](n.dcs, cluster.KeyMember("a")).Warnings }
 		await(t, "the warning", time.Second, func() bool { return len(published()) == 1 })
 		warnings.Store(new([]string))
 		await(t, "no warning", 5*time.Second, func() bool { return len(published()) == 0 })
@@ -40,7 +41,7 @@ func TestWarningsInRecord(t *testing.T) {
 // deadman, opens PostgreSQL, and writes the records.
 func TestCreateCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		began := time.Now()
 		n.primary()
@@ -51,10 +52,10 @@ func TestCreateCluster(t *testing.T) {
 		if diff := cmp.Diff(want, n.pg.did()); diff != "" {
 			t.Errorf("actions (-want +got):\n%s", diff)
 		}
-		if got := record[cluster.Identity](n.dcs, cluster.KeyIdentity).SystemID; got != 7001 {
+		if got := dcstest.Record[cluster.Identity](n.dcs, cluster.KeyIdentity).SystemID; got != 7001 {
 			t.Errorf("identity %d", got)
 		}
-		if h := record[cluster.History](n.dcs, cluster.KeyOfHistory(1)); h.Leader != "a" || h.Timeline != 2 {
+		if h := dcstest.Record[cluster.History](n.dcs, cluster.KeyOfHistory(1)); h.Leader != "a" || h.Timeline != 2 {
 			t.Errorf("history %+v", h)
 		}
 		s := n.Snapshot()
@@ -75,25 +76,25 @@ func TestCreateCluster(t *testing.T) {
 // cluster is idle.
 func TestSteadyState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
 		pass(time.Second)
-		renewals, ticks := len(n.dcs.sentTo(cluster.KeyLeader)), n.Snapshot().Tick
+		renewals, ticks := len(n.dcs.SentTo(cluster.KeyLeader)), n.Snapshot().Tick
 		pass(30 * time.Second)
-		if got := len(n.dcs.sentTo(cluster.KeyLeader)) - renewals; got < 39 || got > 41 {
+		if got := len(n.dcs.SentTo(cluster.KeyLeader)) - renewals; got < 39 || got > 41 {
 			t.Errorf("%d renewals in 10 TTL, want 40", got)
 		}
 		if got := n.Snapshot().Tick - ticks; got > 130 {
 			t.Errorf("%d ticks in 30 s", got)
 		}
-		for _, c := range n.dcs.sentTo(cluster.KeyLeader) {
-			if c.answer.Outcome != core.OutcomeDone {
-				t.Errorf("a renewal ended with %+v", c.answer)
+		for _, c := range n.dcs.SentTo(cluster.KeyLeader) {
+			if c.Answer.Outcome != core.OutcomeDone {
+				t.Errorf("a renewal ended with %+v", c.Answer)
 			}
 		}
-		if look(&n.dcs.mu, &n.dcs.crowd) != 1 {
-			t.Errorf("%d commits of one key at a time", look(&n.dcs.mu, &n.dcs.crowd))
+		if n.dcs.Crowd() != 1 {
+			t.Errorf("%d commits of one key at a time", n.dcs.Crowd())
 		}
 	})
 }
@@ -101,18 +102,18 @@ func TestSteadyState(t *testing.T) {
 // Ensure a primary without the DCS is killed before its deadline, and leads again when the DCS is
 // back.
 func TestDCSOutage(t *testing.T) {
-	for name, fault := range map[string]fault{"hangs": hangs, "fails at once": down} {
+	for name, fault := range map[string]dcstest.Fault{"hangs": dcstest.Hangs, "fails at once": dcstest.Down} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { outage(t, fault) })
 		})
 	}
 }
 
-func outage(t *testing.T, f fault) {
-	n := newNode(t, "a", newRegister())
+func outage(t *testing.T, f dcstest.Fault) {
+	n := newNode(t, "a", dcstest.New())
 	n.start()
 	n.primary()
-	n.dcs.set(func(r *register) { r.fault = f })
+	n.dcs.Set(func(r *dcstest.Register) { r.Fault = f })
 	pass(time.Millisecond)
 	ticks := n.Snapshot().Tick
 	await(t, "death", 4*time.Second, func() bool { pg, _ := n.pg.state(); return pg.Status == cluster.StatusCrashed })
@@ -131,9 +132,9 @@ func outage(t *testing.T, f fault) {
 	if got := n.Snapshot().Tick - ticks; got > 13*40 {
 		t.Errorf("%d ticks in 13 s without a DCS", got)
 	}
-	n.dcs.set(func(r *register) { r.fault = works })
+	n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Works })
 	n.primary()
-	if e := record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch; e != 2 {
+	if e := dcstest.Record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch; e != 2 {
 		t.Errorf("epoch %d after the outage, want 2", e)
 	}
 }
@@ -141,18 +142,18 @@ func outage(t *testing.T, f fault) {
 // Ensure an outage of the DCS that is shorter than the lease has no effect.
 func TestShortOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
 		pg, _ := n.pg.state()
-		n.dcs.set(func(r *register) { r.fault = hangs })
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Hangs })
 		pass(1400 * time.Millisecond)
-		n.dcs.set(func(r *register) { r.fault = works })
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Works })
 		pass(10 * time.Second)
 		if now, _ := n.pg.state(); now.PostmasterPID != pg.PostmasterPID || now.Role != cluster.RolePrimary {
 			t.Errorf("PostgreSQL is %+v after a short outage", now)
 		}
-		if e := record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch; e != 1 {
+		if e := dcstest.Record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch; e != 1 {
 			t.Errorf("epoch %d, want 1", e)
 		}
 	})
@@ -161,10 +162,10 @@ func TestShortOutage(t *testing.T) {
 // Ensure the supervisor finds its writes by reading the DCS when the answers are lost.
 func TestLostAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
-		n.dcs.set(func(r *register) { r.fault = loses })
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Loses })
 		pass(30 * time.Second)
 		if look(&n.pg.mu, &n.pg.killedIn) != 0 || n.rule() != "P-100" {
 			t.Errorf("killed %d times, rule %s", n.pg.killedIn, n.rule())
@@ -175,7 +176,7 @@ func TestLostAnswers(t *testing.T) {
 // Ensure a restarted supervisor continues the leadership, and PostgreSQL keeps running.
 func TestRestartResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
 		done := len(n.pg.did())
@@ -193,7 +194,7 @@ func TestRestartResumes(t *testing.T) {
 		n.start()
 		n.primary()
 		pass(10 * time.Second)
-		if e := record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch; e != 1 || look(&n.pg.mu, &n.pg.killedIn) != 0 {
+		if e := dcstest.Record[cluster.Leader](n.dcs, cluster.KeyLeader).Epoch; e != 1 || look(&n.pg.mu, &n.pg.killedIn) != 0 {
 			t.Errorf("epoch %d, killed %d times", e, look(&n.pg.mu, &n.pg.killedIn))
 		}
 		if again := n.pg.did()[done:]; slices.ContainsFunc(again, func(k core.ActionKind) bool { return k != core.ActApply }) {
@@ -220,7 +221,7 @@ func (l lateReports) Observe(ctx context.Context, interval cluster.Span, report 
 // about PostgreSQL yet. Otherwise the deadman would kill the primary on a busy machine.
 func TestRestartPostponesDeadman(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
 		_ = n.crash()
@@ -237,10 +238,10 @@ func TestRestartPostponesDeadman(t *testing.T) {
 // Ensure a restart of the supervisor while the DCS hangs does not extend the leadership.
 func TestRestartDoesNotExtend(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
-		n.dcs.set(func(r *register) { r.fault = hangs })
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Hangs })
 		n.restart()
 		await(t, "first tick", time.Second, func() bool { return n.Snapshot() != nil })
 		deadline := n.Store.Durable.Hold.Deadline
@@ -255,7 +256,7 @@ func TestRestartDoesNotExtend(t *testing.T) {
 // without an error.
 func TestStopHandsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
 		n.Stop()
@@ -263,7 +264,7 @@ func TestStopHandsOver(t *testing.T) {
 			t.Errorf("Run returned %v", err)
 		}
 		n.ended <- nil
-		l := record[cluster.Leader](n.dcs, cluster.KeyLeader)
+		l := dcstest.Record[cluster.Leader](n.dcs, cluster.KeyLeader)
 		if !l.Released || !l.FinalLSN || l.LSN != 100 {
 			t.Errorf("leader record %+v", l)
 		}
@@ -285,7 +286,7 @@ func TestStopHandsOver(t *testing.T) {
 // succeeds.
 func TestStopRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
 		before := len(n.pg.did())
@@ -311,13 +312,13 @@ func TestStopRefused(t *testing.T) {
 // name.
 func TestDuplicateRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		other := cluster.Member{Name: "a", Instance: "another", Token: "another", API: "b:8008"}
-		n.dcs.put(cluster.KeyMember("a"), other)
+		n.dcs.Put(cluster.KeyMember("a"), other)
 		n.start()
 		pass(time.Second)
 		other.Beat++
-		n.dcs.put(cluster.KeyMember("a"), other)
+		n.dcs.Put(cluster.KeyMember("a"), other)
 		err := <-n.ended
 		if n.ended <- err; !errors.Is(err, ErrRefused) {
 			t.Errorf("Run returned %v", err)
@@ -331,7 +332,7 @@ func TestDuplicateRefused(t *testing.T) {
 // Ensure a router that hangs or fails does not delay anything.
 func TestDeadRouter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.router.hang = true
 		n.Plugins = func() []status.Plugin { return []status.Plugin{{Name: "router", Up: true, Healthy: true}} }
 		n.start()
@@ -359,7 +360,7 @@ func TestDeadRouter(t *testing.T) {
 func TestRoutersLearnBeforeStop(t *testing.T) {
 	for _, hang := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			n := newNode(t, "a", newRegister())
+			n := newNode(t, "a", dcstest.New())
 			n.start()
 			n.primary()
 			if r := n.router.told(); r.OwnRole != cluster.RolePrimary || r.Primary == nil {
@@ -392,7 +393,7 @@ func TestRoutersLearnBeforeStop(t *testing.T) {
 // continue only after the new routes are in force.
 func TestPoolersHoldClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.router.pools = true
 		routes := core.Routes{Epoch: 2, Primary: &core.Endpoint{Peer: core.Peer{Name: "b"}}}
 		n.startAction(t.Context(), core.Action{Kind: core.ActHoldBack, Epoch: 1, Operation: "op"})
@@ -418,7 +419,7 @@ func TestPoolersHoldClients(t *testing.T) {
 // Ensure Reapply applies the settings once more, and only once.
 func TestReapply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
 		pass(time.Second)

@@ -17,21 +17,9 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
-
-// DCS is a store with linearizable reads and transactions. Every call ends when its context ends.
-type DCS interface {
-	// Read returns the keys under a prefix as of one revision. If only is given, keys that it does
-	// not name may be missing.
-	Read(ctx context.Context, prefix string, only ...string) (dcsdata.ReadResult, error)
-	// Commit sends one transaction. It never sends the transaction twice.
-	Commit(ctx context.Context, compares []cluster.Compare, writes []dcsdata.KeyValue) dcsdata.CommitResult
-	// Watch calls changed for every change under a prefix, in order and without a gap, beginning
-	// with a revision. It returns when the stream of changes ends.
-	Watch(ctx context.Context, prefix string, from cluster.Revision, changed func(dcsdata.Change)) error
-}
 
 // Postgres controls the local PostgreSQL.
 type Postgres interface {
@@ -118,14 +106,11 @@ type Peers interface {
 type Clock func() cluster.Instant
 
 // Config is what the loop is made of. All fields are required except Routers, Warnings, Notified,
-// Settings, EventsChanged, PatroniRuns, SelfTest and FencingProof.
+// Settings, SelfTest and FencingProof.
 type Config struct {
-	// Seals prove who wrote the records in the DCS. Without seals, no proof is required.
-	Seals Seals
-
 	Cluster, Namespace string
 	Policy             core.Policy
-	DCS                DCS
+	DCS                *dcs.Client
 	Postgres           Postgres
 	Routers            []Router
 	Fencer             Fencer
@@ -144,11 +129,6 @@ type Config struct {
 	// Settings returns what the member's record says about the settings for the whole cluster. It
 	// must not block.
 	Settings func() cluster.MemberSettings
-	// EventsChanged is called when a member may have published its events. It must not block.
-	EventsChanged func()
-	// PatroniRuns reports whether a Patroni on this host answers at the address of its REST
-	// interface. Without the function, the leader key of a Patroni that has ended must first expire.
-	PatroniRuns func(address string) bool
 	// SelfTest tries what clients and the next failover need. It leaves At, and Postmaster and Since of
 	// failed connections, to the loop.
 	SelfTest func(context.Context, core.SelfTestRequest) (core.SelfTest, error)
@@ -162,17 +142,12 @@ type Config struct {
 // Loop runs one member of a cluster.
 type Loop struct {
 	Config
-	inbox        inbox
-	lanes        lanes
-	reader       *reader
-	dcsLatencies latencies // of successful calls of the DCS
-	writeHealth  writeHealth
-	snapshot     atomic.Pointer[status.Snapshot]
+	inbox    inbox
+	lanes    lanes
+	snapshot atomic.Pointer[status.Snapshot]
 
-	// policy is the configuration in force. Only the goroutine of the loop reads it. ttl is its
-	// TTL, for all goroutines.
+	// policy is the configuration in force. Only the goroutine of the loop reads it.
 	policy core.Policy
-	ttl    atomic.Int64
 	state  core.State
 	// cannotFence is the last warning of FencingProof.
 	cannotFence string
@@ -214,11 +189,9 @@ var errExit = errors.New("exit")
 // New returns a loop that has not started.
 func New(c Config) *Loop {
 	l := &Loop{Config: c, policy: c.Policy, selfTestAwaited: make(chan struct{}, 1)}
-	l.ttl.Store(int64(c.Policy.TTL))
 	l.inbox.wake = make(chan struct{}, 1)
 	l.inbox.reserved = map[core.CommitPurpose]bool{}
 	l.lanes.wake = l.inbox.wakeLoop
-	l.reader = newReader(l)
 	l.state.Durable = c.Store.Durable
 	return l
 }
@@ -233,10 +206,13 @@ func (l *Loop) Stop() { l.inbox.changeAndWake(func(in *inbox) { in.o.Stopping = 
 // Reapply applies PostgreSQL's settings again after the plugin received new ones.
 func (l *Loop) Reapply() { l.inbox.changeAndWake(func(in *inbox) { in.reapply = true }) }
 
+// Wake makes the loop run a tick, because what Config.Settings returns has changed.
+func (l *Loop) Wake() { l.inbox.wakeLoop() }
+
 // SetPolicy changes the configuration with the next tick. It does not change what New has fixed:
 // Self and Routers.
 func (l *Loop) SetPolicy(p core.Policy) {
-	l.ttl.Store(int64(p.TTL))
+	l.DCS.SetTTL(p.TTL)
 	l.inbox.changeAndWake(func(in *inbox) { in.policy = &p })
 }
 
@@ -248,7 +224,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer l.lanes.wait()
 	defer cancel()
-	l.lanes.start(func() { l.reader.run(ctx) })
+	l.lanes.start(func() { l.DCS.Run(ctx, func(v *cluster.View) { l.inbox.receiveView(v, l.Policy.Self.Name) }) })
 	l.lanes.start(func() { l.observePostgres(ctx) })
 	l.lanes.start(func() { l.repeatSelfTest(ctx) })
 	// A former process may have armed the deadman. On a busy machine, the first report about
@@ -340,7 +316,7 @@ func (l *Loop) runTick(ctx context.Context) cluster.Instant {
 		l.startAction(ctx, a)
 	}
 	l.departIfDue(o)
-	l.reader.setUrgent(core.WantsFrequentReads(s, o))
+	l.DCS.SetUrgent(core.WantsFrequentReads(s, o))
 	l.publishSnapshot(o, plan, reason)
 	l.inbox.setCalm(core.IsIdle(s, o))
 	return next

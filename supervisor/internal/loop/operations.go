@@ -53,7 +53,7 @@ func (l *Loop) cancelOperation(ctx context.Context, v *cluster.View, r status.Re
 
 func (l *Loop) writeOperation(ctx context.Context, v *cluster.View, op cluster.Operation) error {
 	compares, writes := core.OperationChange(v, op)
-	return l.sendRequest(ctx, compares, writes, writes[0].Key)
+	return l.DCS.SendRequest(ctx, compares, writes, writes[0].Key)
 }
 
 // requestRestart writes the restart that an operator asks for.
@@ -63,7 +63,7 @@ func (l *Loop) requestRestart(ctx context.Context, v *cluster.View, r status.Req
 		return restart.Operation, err
 	}
 	compares, writes := core.RestartChange(v, restart)
-	return restart.Operation, l.sendRequest(ctx, compares, writes, cluster.KeyRestart)
+	return restart.Operation, l.DCS.SendRequest(ctx, compares, writes, cluster.KeyRestart)
 }
 
 // scheduleOperation writes an operation that is to begin later.
@@ -80,7 +80,7 @@ func (l *Loop) scheduleOperation(ctx context.Context, v *cluster.View, r status.
 		return x.Operation, refusal
 	}
 	compares, writes := core.ScheduleChange(v, schedule)
-	return x.Operation, l.sendRequest(ctx, compares, writes, "the schedule")
+	return x.Operation, l.DCS.SendRequest(ctx, compares, writes, "the schedule")
 }
 
 // PreviewRestart implements status.Operator.
@@ -104,7 +104,7 @@ func (l *Loop) forgetMember(ctx context.Context, r status.Request) error {
 		return nil
 	}
 	l.Log.Warn("member forgotten", "member", r.To, "by", r.By)
-	return l.sendRequest(ctx, c.Compares, c.Writes, "the records of "+r.To)
+	return l.DCS.SendRequest(ctx, c.Compares, c.Writes, "the records of "+r.To)
 }
 
 func newOperation(r status.Request) cluster.Operation {
@@ -176,5 +176,5 @@ func (l *Loop) setPaused(ctx context.Context, v *cluster.View, paused bool) erro
 	c := v.Config.Value
 	c.Paused, c.Dismantling = paused, c.Dismantling && paused
 	compares := []cluster.Compare{{Key: cluster.KeyConfig, Rev: v.Config.Rev}}
-	return l.sendRequest(ctx, compares, []cluster.Write{{Key: cluster.KeyConfig, Record: c}}, cluster.KeyConfig)
+	return l.DCS.SendRequest(ctx, compares, []cluster.Write{{Key: cluster.KeyConfig, Record: c}}, cluster.KeyConfig)
 }

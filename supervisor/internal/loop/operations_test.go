@@ -10,16 +10,17 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // led returns a primary with a standby b that keeps writing its record.
 func led(t *testing.T) *node {
 	t.Helper()
-	n := newNode(t, "a", newRegister())
+	n := newNode(t, "a", dcstest.New())
 	n.start()
 	n.primary()
 	b := cluster.Member{Instance: "b", Token: "b", Status: cluster.StatusRunning, Role: cluster.RoleStandby, SystemID: 7001}
-	n.dcs.put(cluster.KeyMember("b"), b)
+	n.dcs.Put(cluster.KeyMember("b"), b)
 	await(t, "b", time.Second, func() bool { return n.Snapshot().View.Member("b").Exists() })
 	return n
 }
@@ -32,7 +33,7 @@ func TestSubmitOperation(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := record[cluster.Reinits](n.dcs, cluster.KeyReinits).Of("b")
+		got := dcstest.Record[cluster.Reinits](n.dcs, cluster.KeyReinits).Of("b")
 		if got != op || got.ID == "" || got.Kind != cluster.Reinit || got.To != "b" || got.By != "somebody" ||
 			got.State != cluster.Pending ||
 			got.At != time.Now().Add(-latency).UnixNano() {
@@ -66,7 +67,7 @@ func TestSubmitRefused(t *testing.T) {
 				n := led(t)
 				_, err := n.Submit(t.Context(), r)
 				refused(t, err)
-				if len(n.dcs.sentTo(cluster.KeyOperation))+len(n.dcs.sentTo(cluster.KeyReinits)) != 0 {
+				if len(n.dcs.SentTo(cluster.KeyOperation))+len(n.dcs.SentTo(cluster.KeyReinits)) != 0 {
 					t.Error("it was sent all the same")
 				}
 			})
@@ -83,12 +84,12 @@ func TestSubmitFails(t *testing.T) {
 		want    string
 	}{
 		"conflict": {func(n *node) {
-			n.dcs.set(func(r *register) { r.stalled = true })
-			n.dcs.put(cluster.KeyConfig, cluster.Config{})
+			n.dcs.Set(func(r *dcstest.Register) { r.Stalled = true })
+			n.dcs.Put(cluster.KeyConfig, cluster.Config{})
 		}, true, "somebody else changed config at the same time; check the cluster and try again"},
-		"not sent": {func(n *node) { n.dcs.set(func(r *register) { r.fault = down }) }, false,
+		"not sent": {func(n *node) { n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Down }) }, false,
 			"the DCS refused the request: plugin is down"},
-		"no answer": {func(n *node) { n.dcs.set(func(r *register) { r.fault = hangs }) }, false,
+		"no answer": {func(n *node) { n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Hangs }) }, false,
 			"the DCS did not confirm the request, which may still take effect: context deadline exceeded"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -110,13 +111,13 @@ func TestSubmitFails(t *testing.T) {
 // Ensure requests succeed while the DCS elects a leader, whether or not the first attempt took
 // effect.
 func TestSubmitDuringElection(t *testing.T) {
-	for name, election := range map[string]fault{"refused": down, "not applied": hangs, "applied": loses} {
+	for name, election := range map[string]dcstest.Fault{"refused": dcstest.Down, "not applied": dcstest.Hangs, "applied": dcstest.Loses} {
 		for _, r := range []status.Request{{Kind: status.Pause}, {Kind: "reinit", To: "b"}, {Kind: "switchover", To: "b"}} {
 			t.Run(r.Kind+" "+name, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					n := led(t)
-					n.dcs.set(func(r *register) { r.fault = election })
-					time.AfterFunc(3*time.Second, func() { n.dcs.set(func(r *register) { r.fault = works }) })
+					n.dcs.Set(func(r *dcstest.Register) { r.Fault = election })
+					time.AfterFunc(3*time.Second, func() { n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Works }) })
 					if _, err := n.Submit(t.Context(), r); err != nil {
 						t.Error(err)
 					}
@@ -129,8 +130,8 @@ func TestSubmitDuringElection(t *testing.T) {
 // Ensure no request is accepted before the first read of the DCS.
 func TestSubmitTooEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
-		n.dcs.set(func(r *register) { r.fault = hangs })
+		n := newNode(t, "a", dcstest.New())
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Hangs })
 		n.start()
 		await(t, "first tick", time.Second, func() bool { return n.Snapshot() != nil })
 		if _, err := n.Submit(t.Context(), status.Request{Kind: status.Pause}); err == nil {
@@ -152,15 +153,15 @@ func TestPausedPrimaryWithoutDCS(t *testing.T) {
 			func() bool { s := n.Snapshot(); return s.Hold.Indefinite && s.Deadman.ArmedUntil == 0 },
 		)
 		submit(t, n, status.Pause) // a second pause changes nothing
-		if got := len(n.dcs.sentTo(cluster.KeyConfig)); got != 1 {
+		if got := len(n.dcs.SentTo(cluster.KeyConfig)); got != 1 {
 			t.Errorf("%d writes of the configuration", got)
 		}
-		n.dcs.set(func(r *register) { r.fault = hangs })
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Hangs })
 		pass(20 * time.Second)
 		if look(&n.pg.mu, &n.pg.killedIn) != 0 || n.dog.held() != 0 {
 			t.Errorf("killed %d times, watchdog held until %d", n.pg.killedIn, n.dog.held())
 		}
-		n.dcs.set(func(r *register) { r.fault = works })
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Works })
 		await(t, "DCS", 5*time.Second, func() bool { return n.clock().Sub(n.Snapshot().DCSSeen) < cluster.Second })
 		submit(t, n, status.Resume)
 		await(t, "end of the pause", 5*time.Second, func() bool {
@@ -188,7 +189,7 @@ func TestReplaceAndCancel(t *testing.T) {
 		n := led(t)
 		put := func(id string) {
 			op := cluster.Operation{ID: id, Kind: cluster.Switchover, To: "b", State: cluster.Pending}
-			n.dcs.put(cluster.KeyOperation, op)
+			n.dcs.Put(cluster.KeyOperation, op)
 			await(t, "operation", time.Second, func() bool { return n.Snapshot().View.Operation.Value == op })
 		}
 		put("x")
@@ -199,7 +200,7 @@ func TestReplaceAndCancel(t *testing.T) {
 		}
 		put("y")
 		op, err := n.Submit(t.Context(), status.Request{Kind: status.Cancel, By: "somebody"})
-		if got := record[cluster.Operation](n.dcs, cluster.KeyOperation); err != nil || got != op || op.ID != "y" ||
+		if got := dcstest.Record[cluster.Operation](n.dcs, cluster.KeyOperation); err != nil || got != op || op.ID != "y" ||
 			op.State != cluster.Failed ||
 			op.Result != "cancelled by somebody" {
 			t.Errorf("%v: %+v in the DCS, %+v answered", err, got, op)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // quorum gives the cluster of a node quorum durability.
@@ -25,7 +26,7 @@ func (n *node) quorum() {
 // heartbeat at every tick.
 func TestHeardAndTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.quorum()
 		n.start()
 		n.primary()
@@ -60,10 +61,10 @@ func TestHeardAndTold(t *testing.T) {
 // Ensure the leader record contains the new TTL.
 func TestSetPolicy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.start()
 		n.primary()
-		if c := record[cluster.Cohort](n.dcs, cluster.KeyCohort); len(c.Members) != 0 {
+		if c := dcstest.Record[cluster.Cohort](n.dcs, cluster.KeyCohort); len(c.Members) != 0 {
 			t.Fatalf("cohort %+v", c)
 		}
 		p := n.Policy
@@ -73,9 +74,9 @@ func TestSetPolicy(t *testing.T) {
 			t,
 			"cohort",
 			5*time.Second,
-			func() bool { return len(record[cluster.Cohort](n.dcs, cluster.KeyCohort).Members) == 1 },
+			func() bool { return len(dcstest.Record[cluster.Cohort](n.dcs, cluster.KeyCohort).Members) == 1 },
 		)
-		await(t, "ttl", 5*time.Second, func() bool { return record[cluster.Leader](n.dcs, cluster.KeyLeader).TTL == p.TTL })
+		await(t, "ttl", 5*time.Second, func() bool { return dcstest.Record[cluster.Leader](n.dcs, cluster.KeyLeader).TTL == p.TTL })
 		if p := look(&n.lastInput.Mutex, &n.lastInput.p); p.Self.Name != "a" || n.Snapshot().TTL != p.TTL {
 			t.Errorf("policy %+v, shown a TTL of %s", p, n.Snapshot().TTL)
 		}
@@ -95,7 +96,7 @@ func (n *node) reports() int {
 // for frequent reports about its own PostgreSQL only while it probes.
 func TestFreshReportsWhileProbing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
+		dcs := dcstest.New()
 		n := newNode(t, "a", dcs)
 		n.quorum()
 		n.pg.pg = core.Postgres{
@@ -103,10 +104,10 @@ func TestFreshReportsWhileProbing(t *testing.T) {
 			LSN: 100, Launched: true, PostmasterPID: 100,
 			Upstream: "b", Receiver: &core.Receiver{Status: "streaming"},
 		}
-		dcs.put(cluster.KeyIdentity, cluster.Identity{SystemID: 7001})
-		dcs.put(cluster.KeyEpoch, cluster.EpochRecord{Epoch: 1, Timeline: 2})
-		dcs.put(cluster.KeyCohort, cluster.Cohort{Epoch: 1, Members: []string{"a", "b"}, K: 1})
-		dcs.put(
+		dcs.Put(cluster.KeyIdentity, cluster.Identity{SystemID: 7001})
+		dcs.Put(cluster.KeyEpoch, cluster.EpochRecord{Epoch: 1, Timeline: 2})
+		dcs.Put(cluster.KeyCohort, cluster.Cohort{Epoch: 1, Members: []string{"a", "b"}, K: 1})
+		dcs.Put(
 			cluster.KeyMember("b"),
 			cluster.Member{
 				Name:   "b",
@@ -118,7 +119,7 @@ func TestFreshReportsWhileProbing(t *testing.T) {
 			},
 		)
 		leads := func() {
-			dcs.put(
+			dcs.Put(
 				cluster.KeyLeader,
 				cluster.Leader{Holder: "b", Token: "x", Epoch: 1, TTL: 3 * cluster.Second, Timeline: 2, LSN: 100},
 			)
@@ -186,7 +187,7 @@ func TestWatchedLeader(t *testing.T) {
 
 // Ensure a promise is sent once for each decision.
 func TestPromiseExecuted(t *testing.T) {
-	n := newNode(t, "a", newRegister())
+	n := newNode(t, "a", dcstest.New())
 	promise := core.Promise{From: "a", To: "b", Epoch: 3, SentAt: 4, For: cluster.Second}
 	n.startAction(t.Context(), core.Action{Kind: core.ActPromise, Epoch: 3, Promise: &promise})
 	if got := look(&n.peers.mu, &n.peers.promises); cmp.Diff([]core.Promise{promise}, got) != "" {
@@ -197,8 +198,8 @@ func TestPromiseExecuted(t *testing.T) {
 // Ensure the view contains the ballots and follows their changes.
 func TestBallotsInView(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dcs := newRegister()
-		dcs.put(cluster.KeyBallot("b"), cluster.Ballot{Name: "other", Epoch: 3, LSN: 10})
+		dcs := dcstest.New()
+		dcs.Put(cluster.KeyBallot("b"), cluster.Ballot{Name: "other", Epoch: 3, LSN: 10})
 		n := newNode(t, "a", dcs)
 		n.start()
 		ballots := func() []cluster.Versioned[cluster.Ballot] { return n.Snapshot().View.Ballots }
@@ -206,12 +207,12 @@ func TestBallotsInView(t *testing.T) {
 			s := n.Snapshot()
 			return s != nil && s.View != nil && s.View.Ballot("b").Value.LSN == 10
 		})
-		dcs.put(cluster.KeyBallot("a"), cluster.Ballot{Epoch: 3, LSN: 11})
+		dcs.Put(cluster.KeyBallot("a"), cluster.Ballot{Epoch: 3, LSN: 11})
 		await(t, "ballot heard of", time.Second, func() bool { return len(ballots()) == 2 })
 		if b := ballots(); b[0].Value.Name != "a" || b[1].Value.Name != "b" {
 			t.Errorf("ballots %+v", b)
 		}
-		dcs.put(cluster.KeyBallot("a"), nil)
+		dcs.Put(cluster.KeyBallot("a"), nil)
 		await(t, "ballot gone", time.Second, func() bool { return len(ballots()) == 1 })
 	})
 }
@@ -219,7 +220,7 @@ func TestBallotsInView(t *testing.T) {
 // Ensure the core learns which cohort record a commit wrote.
 func TestCohortComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		cohort := cluster.Cohort{Epoch: 2, Members: []string{"a", "b"}, K: 1}
 		n.startCommit(
 			t.Context(),

@@ -13,7 +13,7 @@ import (
 
 // reportInterval returns how often PostgreSQL is reported when nothing but positions changes.
 func (l *Loop) reportInterval() cluster.Span {
-	return min(max(cluster.Span(l.ttl.Load()/2), 500*cluster.Millisecond), 2*cluster.Second)
+	return min(max(l.DCS.TTL()/2, 500*cluster.Millisecond), 2*cluster.Second)
 }
 
 // observePostgres keeps a stream of reports running. Each stream begins with a current report.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // slow replaces an action by one that reports progress and runs until the test ends it or the loop
@@ -32,7 +33,7 @@ func (n *node) slow(k core.ActionKind) (end chan struct{}) {
 // sees the progress of the action, and its end exactly once.
 func TestJobSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		end := n.slow(core.ActClone)
 		since := n.clock()
 		n.startJob(t.Context(), core.Action{Kind: core.ActClone, Epoch: 3})
@@ -66,7 +67,7 @@ func TestJobSlot(t *testing.T) {
 // again.
 func TestLateProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		var late func(core.Job)
 		n.pg.script[core.ActClone] = func(_ context.Context, progress func(core.Job)) core.Finished {
 			late = progress
@@ -85,7 +86,7 @@ func TestLateProgress(t *testing.T) {
 // every later report would look older than the action.
 func TestEndFromTheFuture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.pg.script[core.ActClone] = func(context.Context, func(core.Job)) core.Finished {
 			return core.Finished{Outcome: core.OutcomeDone, At: n.clock().Add(1000 * cluster.Second)}
 		}
@@ -100,7 +101,7 @@ func TestEndFromTheFuture(t *testing.T) {
 // Ensure fencing cancels the running action of the plugin.
 func TestFenceCancelsJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		n.slow(core.ActStop)
 		n.startJob(t.Context(), core.Action{Kind: core.ActStop})
 		pass(time.Second)

@@ -96,7 +96,7 @@ func (l *Loop) pluginStates() []status.Plugin {
 		if trouble, _ := l.routerErrors.Load(p.Name); trouble != nil && trouble != "" {
 			all[i].Healthy, all[i].Message = false, fmt.Sprintf("the plugin does not know where the primary is: %s", trouble)
 		}
-		if trouble := l.dcsProblem(); p.Kind == status.KindDCS && trouble != "" {
+		if trouble := l.DCS.Problem(); p.Kind == status.KindDCS && trouble != "" {
 			all[i].Healthy, all[i].Message = false, trouble
 		}
 	}

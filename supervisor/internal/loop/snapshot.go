@@ -56,7 +56,7 @@ func (l *Loop) publishSnapshot(o core.Observation, plan core.Plan, reason core.R
 		LeaderLive: core.LeadershipInForce(l.state, o, l.policy), Watchdog: l.Watchdog.Status(),
 		LeaderSuspected: core.LeaderSuspected(l.state, o, l.policy), LeaderRenewed: l.state.LeaderSeen.At,
 		TakenBy: l.state.TakenBy,
-		Heard:   o.Heard, Probe: o.Probe, Heartbeats: l.Heartbeats(), DCSLatency: l.dcsLatencies.latency(),
+		Heard:   o.Heard, Probe: o.Probe, Heartbeats: l.Heartbeats(), DCSLatency: l.DCS.Latency(),
 		Handover: l.handover, MaximumLag: l.policy.MaximumLag, Warnings: l.policy.Self.Warnings,
 		CannotServe: core.DefectOf(l.state, o, l.policy), CannotFence: l.cannotFence,
 	}

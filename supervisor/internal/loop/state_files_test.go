@@ -17,6 +17,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
 // dirs are the two directories of a store.
@@ -221,7 +222,7 @@ func TestSaveAgainAfterFailure(t *testing.T) {
 // stored.
 func TestNoPromotionUnstored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "a", newRegister())
+		n := newNode(t, "a", dcstest.New())
 		unblock := blockFile(t, filepath.Join(n.run, "holder.json"))
 		n.start()
 		pass(10 * time.Second)

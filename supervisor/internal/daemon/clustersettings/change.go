@@ -43,7 +43,7 @@ func (k *Keeper) Change(ctx context.Context, c status.SettingsChange) (cluster.S
 	case c.DryRun:
 		return r, k.tryOut(ctx, r)
 	}
-	return r, k.loop.WriteSettings(ctx, record.Rev, record.Value.With(r))
+	return r, k.dcs.WriteSettings(ctx, record.Rev, record.Value.With(r))
 }
 
 // whyNotNow returns why no change is possible now. It is empty if a change is possible.

@@ -35,13 +35,11 @@ type Plugin interface {
 	Use(ctx context.Context) error
 }
 
-// Loop is the part of the loop that a Keeper needs.
-type Loop interface {
+// DCS is the part of the client of the DCS that a Keeper needs.
+type DCS interface {
 	// WriteSettings replaces the record in the DCS if it still has the given revision. If somebody
-	// else has changed the record, the error is a *core.Refusal.
+	// else has changed the record, the error is a *cluster.Refusal.
 	WriteSettings(ctx context.Context, rev cluster.Revision, s cluster.ClusterSettings) error
-	// Wake makes the loop publish what Keeper.Published returns.
-	Wake()
 }
 
 // retryPause is the pause after a failure, for example while the plugin restarts.
@@ -53,7 +51,8 @@ type Keeper struct {
 	path   string
 	log    *slog.Logger
 	plugin Plugin
-	loop   Loop
+	dcs    DCS
+	wake   func() // makes the loop publish what Published returns
 
 	snapshot atomic.Pointer[status.Snapshot]
 	changed  chan struct{}
@@ -85,7 +84,7 @@ func New(path string, log *slog.Logger) *Keeper {
 }
 
 // Connect sets what the Keeper works with. It must be called before Run and Change.
-func (k *Keeper) Connect(p Plugin, l Loop) { k.plugin, k.loop = p, l }
+func (k *Keeper) Connect(p Plugin, dcs DCS, wake func()) { k.plugin, k.dcs, k.wake = p, dcs, wake }
 
 // Parameters returns the parameters for the whole cluster that PostgreSQL of this host should use.
 func (k *Keeper) Parameters() map[string]string {
@@ -166,7 +165,7 @@ func (k *Keeper) takeTurn(ctx context.Context, s *status.Snapshot) error {
 	if known := k.knownSettings(); record.Value.LastNumber() < known.LastNumber() {
 		k.log.Warn("dcs has lost settings for the whole cluster, and the supervisor writes them again",
 			"revision", known.LastNumber())
-		return withoutRefusal(k.loop.WriteSettings(ctx, record.Rev, known))
+		return withoutRefusal(k.dcs.WriteSettings(ctx, record.Rev, known))
 	}
 	if err := k.remember(record); err != nil {
 		return err
@@ -196,5 +195,5 @@ func (k *Keeper) publish(change func(*cluster.MemberSettings)) {
 	k.mu.Lock()
 	change(&k.published)
 	k.mu.Unlock()
-	k.loop.Wake()
+	k.wake()
 }

@@ -55,7 +55,7 @@ func newCluster(t *testing.T, names ...string) *testCluster {
 // start starts the supervisor of a member.
 func (m *member) start(path string) {
 	m.Keeper = New(path, slog.New(slog.DiscardHandler))
-	m.Connect(m, m)
+	m.Connect(m, m, func() {})
 	m.uses = m.Parameters()
 }
 
@@ -81,8 +81,6 @@ func (m *member) WriteSettings(_ context.Context, rev cluster.Revision, s cluste
 	m.cluster.record = cluster.Versioned[cluster.ClusterSettings]{Rev: rev + 1, Value: s}
 	return nil
 }
-
-func (*member) Wake() {}
 
 func (c *testCluster) snapshot(m *member) *status.Snapshot {
 	s := &status.Snapshot{At: c.now, LeaderLive: c.leader != nil, View: &cluster.View{Settings: c.record}}

@@ -40,7 +40,7 @@ func (k *Keeper) lead(ctx context.Context, s *status.Snapshot) error {
 	if !changed {
 		return nil
 	}
-	return withoutRefusal(k.loop.WriteSettings(ctx, record.Rev, next))
+	return withoutRefusal(k.dcs.WriteSettings(ctx, record.Rev, next))
 }
 
 // judgeRevision returns how a pending revision ends. It returns false while members are still

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package loop
+package dcs
 
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -16,26 +15,13 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
-// codec converts the core's records into keys and values of the DCS, and back.
-type codec struct {
-	prefix string
-	seals  Seals
-	log    *slog.Logger
-	// strict says that the codec does not accept records without a seal either: see sealing.go.
-	strict bool
-	// self is the name of this member.
-	self       string
-	complaints *complaints
-	believed   *believed
-}
-
 // encodeWrites returns the keys and values for a list of writes. The argument seen is the revision
 // of the DCS that this member has read.
-func (c *codec) encodeWrites(ws []cluster.Write, seen cluster.Revision) ([]dcsdata.KeyValue, error) {
+func (c *Client) encodeWrites(ws []cluster.Write, seen cluster.Revision) ([]dcsdata.KeyValue, error) {
 	out := make([]dcsdata.KeyValue, 0, len(ws))
 	for _, w := range ws {
 		if w.Record == nil {
-			out = append(out, dcsdata.KeyValue{Key: c.prefix + w.Key})
+			out = append(out, dcsdata.KeyValue{Key: c.Prefix + w.Key})
 			continue
 		}
 		value, err := stored.Marshal(w.Record)
@@ -45,7 +31,7 @@ func (c *codec) encodeWrites(ws []cluster.Write, seen cluster.Revision) ([]dcsda
 		if hasSeen(w.Key) {
 			value = addSeen(value, seen)
 		}
-		out = append(out, dcsdata.KeyValue{Key: c.prefix + w.Key, Value: c.seals.addSeal(c.prefix+w.Key, value)})
+		out = append(out, dcsdata.KeyValue{Key: c.Prefix + w.Key, Value: c.Seals.Add(c.Prefix+w.Key, value)})
 	}
 	return out, nil
 }
@@ -54,7 +40,7 @@ func (c *codec) encodeWrites(ws []cluster.Write, seen cluster.Revision) ([]dcsda
 // counts as present but empty. It keeps its revision, so that nobody overwrites it by mistake, and
 // the log names it. If the view must not be used because of a record, this record is returned as
 // foreign.
-func (c *codec) buildView(p dcsdata.ReadResult) (v *cluster.View, foreign *dcsdata.KeyValue) {
+func (c *Client) buildView(p dcsdata.ReadResult) (v *cluster.View, foreign *dcsdata.KeyValue) {
 	v = &cluster.View{Revision: p.Revision}
 	for _, kv := range p.Keys {
 		if !c.decodeRecord(v, kv) {
@@ -66,7 +52,7 @@ func (c *codec) buildView(p dcsdata.ReadResult) (v *cluster.View, foreign *dcsda
 
 // applyChange returns a view that includes one change of the DCS. It returns false if the view
 // must not be used after this change.
-func (c *codec) applyChange(old *cluster.View, change dcsdata.Change) (*cluster.View, bool) {
+func (c *Client) applyChange(old *cluster.View, change dcsdata.Change) (*cluster.View, bool) {
 	v := *old
 	v.Revision = change.Revision
 	for _, k := range change.Keys {
@@ -82,17 +68,12 @@ func (c *codec) applyChange(old *cluster.View, change dcsdata.Change) (*cluster.
 }
 
 // decidesLeadership reports whether a key belongs to a record that decides who leads.
-func decidesLeadership(key string) bool {
-	return slices.Contains(
-		[]string{cluster.KeyIdentity, cluster.KeyConfig, cluster.KeyEpoch, cluster.KeyLeader, cluster.KeyCohort},
-		key,
-	)
-}
+func decidesLeadership(key string) bool { return cluster.FindKey(key).Class == cluster.DecidingKey }
 
 // decodeRecord puts one record into the view. It returns false if the view must not be used: the
 // record decides who leads and cannot be verified, or a newer release wrote it.
-func (c *codec) decodeRecord(v *cluster.View, kv dcsdata.KeyValue) bool {
-	key := strings.TrimPrefix(kv.Key, c.prefix)
+func (c *Client) decodeRecord(v *cluster.View, kv dcsdata.KeyValue) bool {
+	key := strings.TrimPrefix(kv.Key, c.Prefix)
 	if !isKnownKey(key) {
 		return true
 	}
@@ -109,7 +90,7 @@ func (c *codec) decodeRecord(v *cluster.View, kv dcsdata.KeyValue) bool {
 	}
 	err = errors.Join(err, decodeKey(v, key, kv))
 	if err != nil && c.complaints.isNew(original) {
-		c.log.Error("record in the dcs ignored", "key", kv.Key, "error", err)
+		c.Log.Error("record in the dcs ignored", "key", kv.Key, "error", err)
 	}
 	return err == nil || !decidesLeadership(key) && c.checkFormat(original) == nil
 }
@@ -117,8 +98,8 @@ func (c *codec) decodeRecord(v *cluster.View, kv dcsdata.KeyValue) bool {
 // checkFormat returns an error if a newer release wrote a record that this member might replace or
 // remove. The record or the ballot of another member only counts as empty, so that one newer member
 // does not stop the others.
-func (c *codec) checkFormat(kv dcsdata.KeyValue) error {
-	key := strings.TrimPrefix(kv.Key, c.prefix)
+func (c *Client) checkFormat(kv dcsdata.KeyValue) error {
+	key := strings.TrimPrefix(kv.Key, c.Prefix)
 	if err := stored.Check(kv.Value); err != nil && isKnownKey(key) && !c.belongsToOther(key) && c.checkRecord(kv) == nil {
 		return fmt.Errorf("%s: %w", kv.Key, err)
 	}
@@ -126,33 +107,29 @@ func (c *codec) checkFormat(kv dcsdata.KeyValue) error {
 }
 
 // checkRecord returns an error if the record must not be believed.
-func (c *codec) checkRecord(kv dcsdata.KeyValue) error {
+func (c *Client) checkRecord(kv dcsdata.KeyValue) error {
 	if kv.Rev == 0 {
 		return nil // the record was removed
 	}
-	err := c.seals.checkSeal(kv.Key, kv.Value)
+	err := c.Seals.Check(kv.Key, kv.Value)
 	switch {
 	case errors.Is(err, errUnsealed) && !c.strict:
 		return nil
 	case err != nil:
 		return err
-	case len(c.seals) > 0 && hasSeen(strings.TrimPrefix(kv.Key, c.prefix)) && c.believed.isReplayed(kv):
+	case len(c.Seals) > 0 && hasSeen(strings.TrimPrefix(kv.Key, c.Prefix)) && c.believed.isReplayed(kv):
 		return errReplayed
 	}
 	return nil
 }
 
 // isKnownKey reports whether a key of the cluster has a meaning.
-func isKnownKey(key string) bool {
-	return slices.ContainsFunc(cluster.AllKeys(), func(k string) bool {
-		return key == k || strings.HasSuffix(k, "/") && strings.HasPrefix(key, k)
-	})
-}
+func isKnownKey(key string) bool { return cluster.FindKey(key).Class != cluster.UnknownKey }
 
 // belongsToOther reports whether a key belongs to the record or the ballot of another member.
-func (c *codec) belongsToOther(key string) bool {
+func (c *Client) belongsToOther(key string) bool {
 	return (strings.HasPrefix(key, cluster.KeyMembers) || strings.HasPrefix(key, cluster.KeyBallots)) &&
-		key != cluster.KeyMember(c.self) && key != cluster.KeyBallot(c.self)
+		key != cluster.KeyMember(c.Self.Name) && key != cluster.KeyBallot(c.Self.Name)
 }
 
 // complaints remembers which records the log has already complained about, since the same records
@@ -173,9 +150,6 @@ func (s *complaints) isNew(kv dcsdata.KeyValue) bool {
 	if there && before == kv.Rev || !there && len(s.revs) >= maxComplaints {
 		return false
 	}
-	if s.revs == nil {
-		s.revs = map[string]cluster.Revision{}
-	}
 	s.revs[kv.Key] = kv.Rev
 	return true
 }
@@ -183,35 +157,16 @@ func (s *complaints) isNew(kv dcsdata.KeyValue) bool {
 // decodeKey puts one record into the view. A revision of 0 removes the record. Unknown keys are
 // ignored.
 func decodeKey(v *cluster.View, key string, kv dcsdata.KeyValue) error {
-	switch {
-	case key == cluster.KeyIdentity:
-		return decodeInto(&v.Identity, kv)
-	case key == cluster.KeyConfig:
-		return decodeInto(&v.Config, kv)
-	case key == cluster.KeyEpoch:
-		return decodeInto(&v.Epoch, kv)
-	case key == cluster.KeyLeader:
-		return decodeInto(&v.Leader, kv)
-	case key == cluster.KeyCohort:
-		return decodeInto(&v.Cohort, kv)
-	case key == cluster.KeyOperation:
-		return decodeInto(&v.Operation, kv)
-	case key == cluster.KeyReinits:
-		return decodeInto(&v.Reinits, kv)
-	case key == cluster.KeyRestart:
-		return decodeInto(&v.Restart, kv)
-	case key == cluster.KeyPast:
-		return decodeInto(&v.Past, kv)
-	case key == cluster.KeySchedule:
-		return decodeInto(&v.Schedule, kv)
-	case key == cluster.KeySettings:
-		return decodeInto(&v.Settings, kv)
+	switch slot := cluster.FindKey(key).Slot; {
+	case slot != nil:
+		return decodeInto(slot(v), kv)
 	case strings.HasPrefix(key, cluster.KeyMembers):
 		return decodeMember(v, strings.TrimPrefix(key, cluster.KeyMembers), kv)
 	case strings.HasPrefix(key, cluster.KeyBallots):
 		return decodeBallot(v, strings.TrimPrefix(key, cluster.KeyBallots), kv)
 	case strings.HasPrefix(key, cluster.KeyHistory):
-		h, err := decodeValue[cluster.History](kv)
+		var h cluster.Versioned[cluster.History]
+		err := decodeInto(&h, kv)
 		v.History = replaceEntry(
 			v.History,
 			h,
@@ -228,7 +183,8 @@ func decodeMember(v *cluster.View, name string, kv dcsdata.KeyValue) error {
 	if !cluster.ValidName(name) {
 		return errForeignName
 	}
-	m, err := decodeValue[cluster.Member](kv)
+	var m cluster.Versioned[cluster.Member]
+	err := decodeInto(&m, kv)
 	if err == nil {
 		err = checkAddresses(m.Value)
 	}
@@ -244,7 +200,8 @@ func decodeBallot(v *cluster.View, name string, kv dcsdata.KeyValue) error {
 	if !cluster.ValidName(name) {
 		return errForeignName
 	}
-	b, err := decodeValue[cluster.Ballot](kv)
+	var b cluster.Versioned[cluster.Ballot]
+	err := decodeInto(&b, kv)
 	b.Value.Name = name
 	v.Ballots = replaceEntry(v.Ballots, b, func(x cluster.Versioned[cluster.Ballot]) string { return x.Value.Name })
 	return err
@@ -265,18 +222,13 @@ func checkAddresses(m cluster.Member) error {
 	return nil
 }
 
-func decodeInto[T any](into *cluster.Versioned[T], kv dcsdata.KeyValue) (err error) {
-	*into, err = decodeValue[T](kv)
-	return err
-}
-
-// decodeValue returns the record of a key. The record of a removed key does not exist.
-func decodeValue[T any](kv dcsdata.KeyValue) (cluster.Versioned[T], error) {
-	v := cluster.Versioned[T]{Rev: kv.Rev}
+// decodeInto replaces a record by that of a key. The record of a removed key does not exist.
+func decodeInto(slot cluster.Slot, kv dcsdata.KeyValue) error {
+	record := slot.Reset(kv.Rev)
 	if kv.Rev == 0 {
-		return v, nil
+		return nil
 	}
-	return v, stored.Unmarshal(kv.Value, &v.Value)
+	return stored.Unmarshal(kv.Value, record)
 }
 
 // replaceEntry returns a copy of a sorted list in which x replaces the entry with the same name. If

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package loop
+package dcs
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -34,12 +33,7 @@ func hasSeen(key string) bool {
 const seenBegin = `,"seen":`
 
 // isOperationKey reports whether a record contains what operators asked for.
-func isOperationKey(key string) bool {
-	return slices.Contains(
-		[]string{cluster.KeyOperation, cluster.KeyReinits, cluster.KeyRestart, cluster.KeySchedule, cluster.KeySettings},
-		key,
-	)
-}
+func isOperationKey(key string) bool { return cluster.FindKey(key).Class == cluster.RequestKey }
 
 // addSeen adds the revision that the writer has read. It replaces an earlier one.
 func addSeen(record []byte, revision cluster.Revision) []byte {
@@ -75,9 +69,6 @@ func (b *believed) isReplayed(kv dcsdata.KeyValue) bool {
 func (b *believed) remember(kv dcsdata.KeyValue) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.revs == nil {
-		b.revs = map[string]cluster.Revision{}
-	}
 	b.revs[kv.Key] = max(b.revs[kv.Key], kv.Rev)
 }
 
@@ -85,20 +76,20 @@ func (b *believed) remember(kv dcsdata.KeyValue) {
 func (b *believed) forget() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.revs = nil
+	clear(b.revs)
 }
 
 // removeReplayed removes old copies of operations. Otherwise a supervisor that starts later would
 // carry out these operations.
-func (r *reader) removeReplayed(life context.Context, p dcsdata.ReadResult) {
+func (c *Client) removeReplayed(life context.Context, p dcsdata.ReadResult) {
 	for _, kv := range p.Keys {
-		if !isOperationKey(strings.TrimPrefix(kv.Key, r.prefix)) || !errors.Is(r.checkRecord(kv), errReplayed) {
+		if !isOperationKey(strings.TrimPrefix(kv.Key, c.Prefix)) || !errors.Is(c.checkRecord(kv), errReplayed) {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(life, r.dcsTimeout())
-		a := r.DCS.Commit(ctx, []cluster.Compare{{Key: kv.Key, Rev: kv.Rev}}, []dcsdata.KeyValue{{Key: kv.Key}})
+		ctx, cancel := context.WithTimeout(life, c.timeout())
+		a := c.Store.Commit(ctx, []cluster.Compare{{Key: kv.Key, Rev: kv.Rev}}, []dcsdata.KeyValue{{Key: kv.Key}})
 		cancel()
-		r.Log.Error("somebody has written an old operation again: the supervisor removes the record",
+		c.Log.Error("somebody has written an old operation again: the supervisor removes the record",
 			"key", kv.Key, "outcome", a.Outcome, "message", a.Message)
 	}
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package loop
+package dcs
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"errors"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/secretfile"
+	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
 // Seals prove that a supervisor of the cluster wrote a record. Each record is a JSON object and
@@ -26,8 +27,8 @@ var (
 	errUnsealed = errors.New("not sealed by a supervisor that has the secret of this host")
 )
 
-// addSeal adds the seal to a record.
-func (s Seals) addSeal(key string, record []byte) []byte {
+// Add adds the seal to a record.
+func (s Seals) Add(key string, record []byte) []byte {
 	if len(s) == 0 {
 		return record
 	}
@@ -36,8 +37,8 @@ func (s Seals) addSeal(key string, record []byte) []byte {
 	return append(append(out, computeSeal(s[0], key, open)...), sealEnd...)
 }
 
-// checkSeal returns an error unless the record has a correct seal.
-func (s Seals) checkSeal(key string, record []byte) error {
+// Check returns an error unless the record has a correct seal.
+func (s Seals) Check(key string, record []byte) error {
 	if len(s) == 0 {
 		return nil
 	}
@@ -55,9 +56,9 @@ func (s Seals) checkSeal(key string, record []byte) error {
 	return nil
 }
 
-// isFormerSeal reports whether a record has the correct seal of another secret than the first.
-func (s Seals) isFormerSeal(key string, record []byte) bool {
-	return s.checkSeal(key, record) == nil && s[:1].checkSeal(key, record) != nil
+// isFormer reports whether a record has the correct seal of another secret than the first.
+func (s Seals) isFormer(kv dcsdata.KeyValue) bool {
+	return s.Check(kv.Key, kv.Value) == nil && s[:1].Check(kv.Key, kv.Value) != nil
 }
 
 // withoutSeal returns a record without its seal.

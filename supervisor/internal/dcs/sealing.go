@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package loop
+package dcs
 
 import (
 	"context"
@@ -28,49 +28,49 @@ import (
 // gives all records the seal of the first one.
 
 // sealFromStart requires seals at once if this supervisor has never run without them.
-func (r *reader) sealFromStart() {
-	if len(r.seals) == 0 || !r.Store.New {
+func (c *Client) sealFromStart() {
+	if len(c.Seals) == 0 || !c.FirstStart {
 		return
 	}
-	r.strict = true
-	if err := r.Store.DemandSeals(); err != nil {
-		r.Log.Warn("mark for sealed records not stored", "error", err)
+	c.strict = true
+	if err := c.DemandSeals(); err != nil {
+		c.Log.Warn("mark for sealed records not stored", "error", err)
 	}
 }
 
 // allSealed reports whether every record has a seal. If so, it stores that seals are required from
 // now on.
-func (r *reader) allSealed(p dcsdata.ReadResult) bool {
-	if slices.ContainsFunc(p.Keys, r.lacksSeal) {
+func (c *Client) allSealed(p dcsdata.ReadResult) bool {
+	if slices.ContainsFunc(p.Keys, c.lacksSeal) {
 		return false
 	}
-	if err := r.Store.DemandSeals(); err != nil {
-		r.Log.Warn("mark for sealed records not stored", "error", err)
+	if err := c.DemandSeals(); err != nil {
+		c.Log.Warn("mark for sealed records not stored", "error", err)
 		return false
 	}
 	return true
 }
 
 // mustSealAgain reports whether there may be records that the leader must seal again.
-func (r *reader) mustSealAgain() bool { return len(r.seals) > 1 || len(r.seals) == 1 && !r.strict }
+func (c *Client) mustSealAgain() bool { return len(c.Seals) > 1 || len(c.Seals) == 1 && !c.strict }
 
 // sealAgain writes records again that do not have the seal of the first secret. Otherwise nobody
 // would believe these records when the former secret is removed. Only the leader does this, because
 // only the leader changes most of them. Members write their own records again by themselves.
 //
 // With strict, a record without a seal is foreign and does not get one.
-func (r *reader) sealAgain(life context.Context, p dcsdata.ReadResult, strict bool) {
-	ctx, cancel := context.WithTimeout(life, r.dcsTimeout())
+func (c *Client) sealAgain(life context.Context, p dcsdata.ReadResult, strict bool) {
+	ctx, cancel := context.WithTimeout(life, c.timeout())
 	defer cancel()
 	var leadership, others []dcsdata.KeyValue
 	outdated := false
 	for _, kv := range p.Keys {
-		former := r.seals.isFormerSeal(kv.Key, kv.Value)
-		switch key := strings.TrimPrefix(kv.Key, r.prefix); {
+		former := c.Seals.isFormer(kv)
+		switch key := strings.TrimPrefix(kv.Key, c.Prefix); {
 		case key == cluster.KeyEpoch || key == cluster.KeyLeader || key == cluster.KeyCohort:
 			leadership, outdated = append(leadership, kv), outdated || former
 		case strings.HasPrefix(key, cluster.KeyMembers):
-		case former || !strict && r.lacksSeal(kv) && !strings.HasPrefix(key, cluster.KeyBallots):
+		case former || !strict && c.lacksSeal(kv) && !strings.HasPrefix(key, cluster.KeyBallots):
 			others = append(others, kv)
 		}
 	}
@@ -78,52 +78,48 @@ func (r *reader) sealAgain(life context.Context, p dcsdata.ReadResult, strict bo
 	if outdated {
 		// The revisions of these records prove the leadership. The leader notices that its record
 		// has a new revision, and then also takes the new revision of the epoch.
-		changed = r.writeSealed(ctx, leadership...)
+		changed = c.writeSealed(ctx, leadership...)
 	}
 	for _, kv := range others {
-		changed = r.writeSealed(ctx, kv) || changed
+		changed = c.writeSealed(ctx, kv) || changed
 	}
 	if changed || ctx.Err() != nil {
-		r.requestRead() // a record has changed, or there were too many records, so the next read goes on
+		c.RequestRead() // a record has changed, or there were too many records, so the next read goes on
 	}
 }
 
 // Resealed reports whether the former secrets can be removed without the loss of a record. If it
 // cannot tell so yet, it asks for a read of the DCS.
-func (l *Loop) Resealed() bool {
-	done := l.reader.resealed.Load()
-	if !done && len(l.Seals) > 1 {
-		l.reader.requestRead()
+func (c *Client) Resealed() bool {
+	done := c.resealed.Load()
+	if !done && len(c.Seals) > 1 {
+		c.RequestRead()
 	}
 	return done
 }
 
-func (r *reader) hasFormerSeal(kv dcsdata.KeyValue) bool {
-	return r.seals.isFormerSeal(kv.Key, kv.Value)
-}
-
 // lacksSeal reports whether a record that the core reads has no seal.
-func (r *reader) lacksSeal(kv dcsdata.KeyValue) bool {
-	return isKnownKey(strings.TrimPrefix(kv.Key, r.prefix)) &&
-		errors.Is(r.seals.checkSeal(kv.Key, kv.Value), errUnsealed)
+func (c *Client) lacksSeal(kv dcsdata.KeyValue) bool {
+	return isKnownKey(strings.TrimPrefix(kv.Key, c.Prefix)) &&
+		errors.Is(c.Seals.Check(kv.Key, kv.Value), errUnsealed)
 }
 
 // writeSealed writes records again with a new seal. It reports whether somebody has changed them in
 // the meantime. Then nothing was written.
-func (r *reader) writeSealed(ctx context.Context, records ...dcsdata.KeyValue) bool {
+func (c *Client) writeSealed(ctx context.Context, records ...dcsdata.KeyValue) bool {
 	var compares []cluster.Compare
 	var writes []dcsdata.KeyValue
 	for _, kv := range records {
 		value := withoutSeal(kv.Value)
-		if hasSeen(strings.TrimPrefix(kv.Key, r.prefix)) {
+		if hasSeen(strings.TrimPrefix(kv.Key, c.Prefix)) {
 			value = addSeen(value, kv.Rev)
 		}
 		compares = append(compares, cluster.Compare{Key: kv.Key, Rev: kv.Rev})
-		writes = append(writes, dcsdata.KeyValue{Key: kv.Key, Value: r.seals.addSeal(kv.Key, value)})
+		writes = append(writes, dcsdata.KeyValue{Key: kv.Key, Value: c.Seals.Add(kv.Key, value)})
 	}
-	a := r.DCS.Commit(ctx, compares, writes)
+	a := c.Store.Commit(ctx, compares, writes)
 	if a.Outcome != core.OutcomeDone {
-		r.Log.Debug("record not sealed yet", "key", records[0].Key, "outcome", a.Outcome, "message", a.Message)
+		c.Log.Debug("record not sealed yet", "key", records[0].Key, "outcome", a.Outcome, "message", a.Message)
 	}
 	return a.Conflict
 }

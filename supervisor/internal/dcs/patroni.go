@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package loop
+package dcs
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,8 +48,8 @@ const (
 // takes this key, and never lets it expire. So no Patroni can elect a leader any more, whatever
 // operators start, stop or resume.
 type patroniLock struct {
-	*Loop
-	prefix string
+	*Config
+	timeout func() time.Duration
 	// publish is called after the state has changed.
 	publish func()
 
@@ -72,14 +71,14 @@ func (p *patroniLock) state() cluster.Patroni {
 	if !p.exists || string(p.key.Value) == PatroniLockHolder {
 		return cluster.Patroni{RunsHere: p.runsHere}
 	}
-	return cluster.Patroni{Key: p.prefix + PatroniLeader, Leader: p.leader, RunsHere: p.runsHere}
+	return cluster.Patroni{Key: p.PatroniPrefix + PatroniLeader, Leader: p.leader, RunsHere: p.runsHere}
 }
 
 // ensureKnown reads Patroni's keys if they were not read yet. Without them, the supervisor must not
 // decide anything.
 func (p *patroniLock) ensureKnown(ctx context.Context) error {
 	p.mu.Lock()
-	known := p.known || p.prefix == ""
+	known := p.known || p.PatroniPrefix == ""
 	p.mu.Unlock()
 	if known {
 		return nil
@@ -90,15 +89,15 @@ func (p *patroniLock) ensureKnown(ctx context.Context) error {
 
 // read reads Patroni's keys, and returns the revision of the DCS.
 func (p *patroniLock) read(ctx context.Context) (cluster.Revision, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.dcsTimeout())
+	ctx, cancel := context.WithTimeout(ctx, p.timeout())
 	defer cancel()
-	found, err := p.DCS.Read(ctx, p.prefix, PatroniLeader, patroniConfig, patroniInitialize, PatroniMembers)
+	found, err := p.Store.Read(ctx, p.PatroniPrefix, PatroniLeader, patroniConfig, patroniInitialize, PatroniMembers)
 	if err != nil {
 		return 0, fmt.Errorf("keys of Patroni: %w", err)
 	}
 	keys := map[string]dcsdata.KeyValue{}
 	for _, kv := range found.Keys {
-		keys[strings.TrimPrefix(kv.Key, p.prefix)] = kv
+		keys[strings.TrimPrefix(kv.Key, p.PatroniPrefix)] = kv
 	}
 	leader, runsHere, before := p.findLeader(keys), p.runsOnHost(keys), p.state()
 	p.mu.Lock()
@@ -138,7 +137,7 @@ func (p *patroniLock) runsOnHost(keys map[string]dcsdata.KeyValue) bool {
 		if !strings.HasPrefix(name, PatroniMembers) || name == PatroniMembers+PatroniLockHolder {
 			continue
 		}
-		if api, here := p.memberHere(kv.Value); here && (p.PatroniRuns == nil || p.PatroniRuns(api)) {
+		if api, here := p.memberHere(kv.Value); here && p.PatroniRuns(api) {
 			return true
 		}
 	}
@@ -149,7 +148,7 @@ func (p *patroniLock) runsOnHost(keys map[string]dcsdata.KeyValue) bool {
 // has left PostgreSQL running. Its leader key would expire later, but clients do not wait so long.
 func (p *patroniLock) hasEndedHere(member []byte) bool {
 	api, here := p.memberHere(member)
-	return here && p.PatroniRuns != nil && !p.PatroniRuns(api)
+	return here && !p.PatroniRuns(api)
 }
 
 // memberHere returns the address of the REST interface of a member of Patroni, and whether the
@@ -172,8 +171,7 @@ func (p *patroniLock) memberHere(member []byte) (api string, here bool) {
 
 // ownPostgres returns the address at which other members reach the local PostgreSQL.
 func (p *patroniLock) ownPostgres() string {
-	self := p.Policy.Self
-	return net.JoinHostPort(self.Host, strconv.Itoa(int(self.Port)))
+	return net.JoinHostPort(p.Self.Host, strconv.Itoa(int(p.Self.Port)))
 }
 
 // patroniInterval is how often the supervisor looks whether the Patroni on this host has ended.
@@ -207,7 +205,7 @@ func (p *patroniLock) waitForChange(ctx context.Context, from cluster.Revision) 
 	if now := p.state(); now.Leader != "" || now.RunsHere {
 		defer time.AfterFunc(patroniInterval, cancel).Stop()
 	}
-	_ = p.DCS.Watch(ctx, p.prefix+PatroniLeader, from, func(c dcsdata.Change) {
+	_ = p.Store.Watch(ctx, p.PatroniPrefix+PatroniLeader, from, func(c dcsdata.Change) {
 		if len(c.Keys) > 0 {
 			cancel()
 		}
@@ -215,11 +213,11 @@ func (p *patroniLock) waitForChange(ctx context.Context, from cluster.Revision) 
 }
 
 // takeOver sends the transaction by which this member becomes the leader.
-func (p *patroniLock) takeOver(ctx context.Context, t transaction) dcsdata.CommitResult {
-	p.guard(&t)
-	a := p.sendEncoded(ctx, t)
-	if a.Conflict && p.prefix != "" {
-		_, _ = p.read(ctx) // the next attempt needs the present revision of the leader key
+func (c *Client) takeOver(ctx context.Context, t transaction) dcsdata.CommitResult {
+	c.patroni.guard(&t)
+	a := c.sendEncoded(ctx, t)
+	if a.Conflict && c.PatroniPrefix != "" {
+		_, _ = c.patroni.read(ctx) // the next attempt needs the present revision of the leader key
 	}
 	return a
 }
@@ -233,16 +231,11 @@ func (p *patroniLock) guard(t *transaction) {
 	if !p.exists {
 		return
 	}
-	key := p.prefix + PatroniLeader
+	key := p.PatroniPrefix + PatroniLeader
 	t.compares = append(t.compares, cluster.Compare{Key: key, Rev: p.key.Rev})
 	if string(p.key.Value) != PatroniLockHolder {
 		t.writes = append(t.writes, dcsdata.KeyValue{Key: key, Value: []byte(PatroniLockHolder)})
 	}
 	member := fmt.Sprintf(`{"conn_url":"postgres://%s/postgres","state":"running","role":"primary"}`, p.ownPostgres())
-	t.writes = append(t.writes, dcsdata.KeyValue{Key: p.prefix + PatroniMembers + PatroniLockHolder, Value: []byte(member)})
-}
-
-// takesOver reports whether a transaction begins a new leadership.
-func takesOver(writes []cluster.Write) bool {
-	return slices.ContainsFunc(writes, func(w cluster.Write) bool { return w.Key == cluster.KeyEpoch })
+	t.writes = append(t.writes, dcsdata.KeyValue{Key: p.PatroniPrefix + PatroniMembers + PatroniLockHolder, Value: []byte(member)})
 }

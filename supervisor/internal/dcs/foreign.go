@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package loop
+package dcs
 
 import (
 	"context"
@@ -19,22 +19,22 @@ import (
 //
 // A supervisor that has never been able to verify the records removes nothing, because it may have
 // the wrong secret itself.
-func (r *reader) removeRecords(ctx context.Context, p dcsdata.ReadResult, foreign dcsdata.KeyValue) error {
+func (c *Client) removeRecords(ctx context.Context, p dcsdata.ReadResult, foreign dcsdata.KeyValue) error {
 	why := fmt.Errorf("%s was not written by a supervisor with the secret of this host (heartbeats)", foreign.Key)
-	r.mu.Lock()
-	believed := r.everBelieved
-	r.mu.Unlock()
+	c.mu.Lock()
+	believed := c.everBelieved
+	c.mu.Unlock()
 	if !believed {
 		return why
 	}
 	var removals []dcsdata.KeyValue
 	for _, kv := range p.Keys {
-		if r.isWrittenAgain(kv) {
+		if c.isWrittenAgain(kv) {
 			removals = append(removals, dcsdata.KeyValue{Key: kv.Key})
 		}
 	}
-	a := r.DCS.Commit(ctx, []cluster.Compare{{Key: foreign.Key, Rev: foreign.Rev}}, removals)
-	r.Log.Error(
+	a := c.Store.Commit(ctx, []cluster.Compare{{Key: foreign.Key, Rev: foreign.Rev}}, removals)
+	c.Log.Error(
 		"somebody else overwrote the cluster's records: the supervisor removes the records, and the members write them again",
 		"key",
 		foreign.Key,
@@ -49,9 +49,9 @@ func (r *reader) removeRecords(ctx context.Context, p dcsdata.ReadResult, foreig
 // isWrittenAgain reports whether the members write a record again after removeRecords has removed
 // it. The history and foreign records of members do not decide who leads. They may also be too many
 // for one transaction.
-func (r *reader) isWrittenAgain(kv dcsdata.KeyValue) bool {
-	key := strings.TrimPrefix(kv.Key, r.prefix)
+func (c *Client) isWrittenAgain(kv dcsdata.KeyValue) bool {
+	key := strings.TrimPrefix(kv.Key, c.Prefix)
 	ofMember := isOperationKey(key) || strings.HasPrefix(key, cluster.KeyMembers) ||
 		strings.HasPrefix(key, cluster.KeyBallots)
-	return decidesLeadership(key) || ofMember && r.seals.checkSeal(kv.Key, kv.Value) == nil
+	return decidesLeadership(key) || ofMember && c.Seals.Check(kv.Key, kv.Value) == nil
 }

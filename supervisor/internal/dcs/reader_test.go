@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package loop
+package dcs
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
@@ -11,17 +10,15 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
-// reading runs only the reader of a node. The DCS belongs to another installation, so this node
-// writes nothing to it.
+// reading returns a member that only reads.
 func reading(t *testing.T) *node {
 	t.Helper()
-	n := newNode(t, "a", newRegister())
-	n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 1})
-	ctx, cancel := context.WithCancel(t.Context())
-	n.lanes.start(func() { n.reader.run(ctx) })
-	t.Cleanup(func() { cancel(); n.lanes.wait() })
+	n := newNode(t, "a", dcstest.New())
+	n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 1})
+	n.start()
 	n.beat(1)
 	return n
 }
@@ -38,27 +35,35 @@ func (n *node) beat(want uint64) time.Duration {
 	return time.Since(began)
 }
 
-func (n *node) view() *cluster.View { return n.observation().View }
+func (n *node) reads() int {
+	reads, _ := n.dcs.Counts()
+	return reads
+}
+
+func (n *node) watches() int {
+	_, watches := n.dcs.Counts()
+	return watches
+}
 
 // Ensure the watch brings changes into the view at once, including removed keys, without another
 // read.
 func TestWatchFeedsPicture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
-		reads := look(&n.dcs.mu, &n.dcs.reads)
-		rev := n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
-		if took := n.beat(2); took > 10*time.Millisecond || look(&n.dcs.mu, &n.dcs.reads) != reads {
-			t.Errorf("took %s and %d reads", took, look(&n.dcs.mu, &n.dcs.reads)-reads)
+		reads := n.reads()
+		rev := n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
+		if took := n.beat(2); took > 10*time.Millisecond || n.reads() != reads {
+			t.Errorf("took %s and %d reads", took, n.reads()-reads)
 		}
-		if v := n.view(); v.Revision != rev || v.Member("b").Rev != rev || v.SeenAt > n.clock() {
+		if v := n.view(); v.Revision != rev || v.Member("b").Rev != rev || v.SeenAt > n.Clock() {
 			t.Errorf("revision %d, want %d; seen at %d", v.Revision, rev, v.SeenAt)
 		}
-		n.dcs.put(cluster.KeyMember("b"), nil)
+		n.dcs.Put(cluster.KeyMember("b"), nil)
 		await(t, "removal", 10*time.Millisecond, func() bool { return !n.view().Member("b").Exists() })
-		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
+		n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
 		n.beat(3)
-		if len(n.view().Members) != 1 || look(&n.dcs.mu, &n.dcs.reads) != reads {
-			t.Errorf("members %v, %d reads", n.view().Members, look(&n.dcs.mu, &n.dcs.reads)-reads)
+		if len(n.view().Members) != 1 || n.reads() != reads {
+			t.Errorf("members %v, %d reads", n.view().Members, n.reads()-reads)
 		}
 	})
 }
@@ -68,8 +73,8 @@ func TestViewsAreImmutable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
 		old := n.view()
-		n.dcs.put(cluster.KeyMember("a"), cluster.Member{})
-		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
+		n.dcs.Put(cluster.KeyMember("a"), cluster.Member{})
+		n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
 		n.beat(2)
 		if len(old.Members) != 1 || old.Member("b").Value.Beat != 1 {
 			t.Errorf("an old view now shows %v", old.Members)
@@ -83,14 +88,14 @@ func TestOlderReadAfterNewerChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
 		gate := make(chan struct{})
-		n.dcs.set(func(r *register) { r.gate = gate })
-		n.reader.requestRead()
+		n.dcs.Set(func(r *dcstest.Register) { r.Gate = gate })
+		n.RequestRead()
 		pass(10 * time.Millisecond) // the read has taken its data, and its answer is delayed
-		rev := n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
+		rev := n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
 		n.beat(2)
 		seen := n.view().SeenAt
 		pass(100 * time.Millisecond)
-		n.dcs.set(func(r *register) { r.gate = nil })
+		n.dcs.Set(func(r *dcstest.Register) { r.Gate = nil })
 		close(gate)
 		await(t, "the older read", time.Second, func() bool { return n.view().SeenAt > seen })
 		if v := n.view(); v.Revision != rev || v.Member("b").Value.Beat != 2 {
@@ -103,14 +108,14 @@ func TestOlderReadAfterNewerChange(t *testing.T) {
 func TestOlderChangeAfterNewerRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
-		n.dcs.set(func(r *register) { r.stalled = true })
-		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
-		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
-		n.reader.requestRead()
+		n.dcs.Set(func(r *dcstest.Register) { r.Stalled = true })
+		n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
+		n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
+		n.RequestRead()
 		n.beat(3)
 		beats := []uint64{}
-		n.dcs.set(func(r *register) { r.stalled = false })
-		n.dcs.put(cluster.KeyMember("c"), cluster.Member{})
+		n.dcs.Set(func(r *dcstest.Register) { r.Stalled = false })
+		n.dcs.Put(cluster.KeyMember("c"), cluster.Member{})
 		await(t, "the late watch", time.Second, func() bool {
 			beats = append(beats, n.view().Member("b").Value.Beat)
 			return n.view().Member("c").Exists()
@@ -127,10 +132,10 @@ func TestOlderChangeAfterNewerRead(t *testing.T) {
 func TestStalledWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
-		n.dcs.set(func(r *register) { r.stalled = true })
-		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
-		if took := n.beat(2); took > n.reader.readInterval()+20*time.Millisecond {
-			t.Errorf("took %s, reads come every %s", took, n.reader.readInterval())
+		n.dcs.Set(func(r *dcstest.Register) { r.Stalled = true })
+		n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
+		if took := n.beat(2); took > n.readInterval()+20*time.Millisecond {
+			t.Errorf("took %s, reads come every %s", took, n.readInterval())
 		}
 	})
 }
@@ -139,19 +144,19 @@ func TestStalledWatch(t *testing.T) {
 func TestStalledWatchInElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
-		n.dcs.set(func(r *register) { r.stalled = true })
-		n.reader.setUrgent(true)
+		n.dcs.Set(func(r *dcstest.Register) { r.Stalled = true })
+		n.SetUrgent(true)
 		for beat := uint64(2); beat < 5; beat++ {
-			n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: beat})
+			n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: beat})
 			if took := n.beat(beat); took > 130*time.Millisecond {
 				t.Errorf("took %s", took)
 			}
 		}
-		n.reader.setUrgent(false)
+		n.SetUrgent(false)
 		pass(time.Second)
-		reads := look(&n.dcs.mu, &n.dcs.reads)
-		pass(10 * n.reader.readInterval())
-		if got := look(&n.dcs.mu, &n.dcs.reads) - reads; got > 11 {
+		reads := n.reads()
+		pass(10 * n.readInterval())
+		if got := n.reads() - reads; got > 11 {
 			t.Errorf("%d reads afterwards", got)
 		}
 	})
@@ -161,23 +166,23 @@ func TestStalledWatchInElection(t *testing.T) {
 func TestChangesPutReadsOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
-		reads := look(&n.dcs.mu, &n.dcs.reads)
+		reads := n.reads()
 		began := time.Now()
 		beat := uint64(1)
-		for time.Since(began) < n.reader.maxReadInterval()-n.reader.readInterval() {
+		for time.Since(began) < n.maxReadInterval()-n.readInterval() {
 			beat++
-			n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: beat})
-			pass(n.reader.readInterval() / 2)
+			n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: beat})
+			pass(n.readInterval() / 2)
 		}
-		if got := look(&n.dcs.mu, &n.dcs.reads) - reads; got != 0 {
+		if got := n.reads() - reads; got != 0 {
 			t.Errorf("%d reads while changes came", got)
 		}
-		for time.Since(began) < n.reader.maxReadInterval()+n.reader.readInterval() {
+		for time.Since(began) < n.maxReadInterval()+n.readInterval() {
 			beat++
-			n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: beat})
-			pass(n.reader.readInterval() / 2)
+			n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: beat})
+			pass(n.readInterval() / 2)
 		}
-		if got := look(&n.dcs.mu, &n.dcs.reads) - reads; got != 1 {
+		if got := n.reads() - reads; got != 1 {
 			t.Errorf("%d reads in %s, want 1", got, time.Since(began))
 		}
 	})
@@ -190,21 +195,21 @@ func TestWatchResumed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := reading(t)
-				n.dcs.endWatches(why)
-				n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
+				n.dcs.EndWatches(why)
+				n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
 				if took := n.beat(2); took > 2*retryPause {
 					t.Errorf("took %s", took)
 				}
 				pass(10 * time.Millisecond)
-				reads, watches := n.dcs.counts()
-				n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
-				if took := n.beat(3); took > 10*time.Millisecond || look(&n.dcs.mu, &n.dcs.watches) != watches ||
-					look(&n.dcs.mu, &n.dcs.reads) != reads {
+				reads, watches := n.dcs.Counts()
+				n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
+				if took := n.beat(3); took > 10*time.Millisecond || n.watches() != watches ||
+					n.reads() != reads {
 					t.Errorf(
 						"the new watch does not feed: took %s, %d watches, %d reads",
 						took,
-						look(&n.dcs.mu, &n.dcs.watches)-watches,
-						look(&n.dcs.mu, &n.dcs.reads)-reads,
+						n.watches()-watches,
+						n.reads()-reads,
 					)
 				}
 			})
@@ -217,17 +222,17 @@ func TestWatchResumed(t *testing.T) {
 func TestCompactedHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
-		n.dcs.set(func(r *register) { r.compacted = r.rev + 1 })
-		n.dcs.endWatches(errors.New("stream broke"))
+		n.dcs.Set(func(r *dcstest.Register) { r.Compacted = r.Rev + 1 })
+		n.dcs.EndWatches(errors.New("stream broke"))
 		pass(10 * time.Second)
-		if look(&n.dcs.mu, &n.dcs.reads) > 10*12+5 {
-			t.Errorf("%d reads in 10 s of refused watches", look(&n.dcs.mu, &n.dcs.reads))
+		if n.reads() > 10*12+5 {
+			t.Errorf("%d reads in 10 s of refused watches", n.reads())
 		}
-		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
-		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
+		n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 2})
+		n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 3})
 		n.beat(3)
 		pass(time.Second)
-		n.dcs.put(cluster.KeyMember("b"), cluster.Member{Beat: 4})
+		n.dcs.Put(cluster.KeyMember("b"), cluster.Member{Beat: 4})
 		if took := n.beat(4); took > 10*time.Millisecond {
 			t.Errorf("took %s", took)
 		}
@@ -239,18 +244,18 @@ func TestCompactedHistory(t *testing.T) {
 func TestReadsFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
-		n.dcs.set(func(r *register) { r.fault = hangs })
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Hangs })
 		pass(10 * time.Second)
-		if age := n.clock().Sub(n.view().SeenAt); age < 9*cluster.Second {
+		if age := n.Clock().Sub(n.view().SeenAt); age < 9*cluster.Second {
 			t.Errorf("the picture claims to be %s old", age)
 		}
 		if n.journal.count("dcs does not answer") != 1 {
 			t.Errorf("%d warnings", n.journal.count("dcs does not answer"))
 		}
-		n.dcs.set(func(r *register) { r.fault = works })
-		pass(n.dcsTimeout() + retryPause + 10*time.Millisecond)
-		if age := n.clock().Sub(n.view().SeenAt); age > cluster.Second || n.journal.count("dcs answers again") != 1 {
-			t.Errorf("%s after the end of the outage the picture is %s old", n.dcsTimeout(), age)
+		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Works })
+		pass(n.timeout() + retryPause + 10*time.Millisecond)
+		if age := n.Clock().Sub(n.view().SeenAt); age > cluster.Second || n.journal.count("dcs answers again") != 1 {
+			t.Errorf("%s after the end of the outage the picture is %s old", n.timeout(), age)
 		}
 	})
 }
@@ -259,14 +264,14 @@ func TestReadsFail(t *testing.T) {
 func TestUnreadableRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := reading(t)
-		n.dcs.set(func(r *register) {
-			r.apply(
+		n.dcs.Set(func(r *dcstest.Register) {
+			r.Apply(
 				dcsdata.KeyValue{Key: prefix + cluster.KeyOperation, Value: []byte("{torn")},
 				dcsdata.KeyValue{Key: prefix + "strange/key", Value: []byte("x")},
 			)
 		})
 		await(t, "the record", time.Second, func() bool { return n.view().Operation.Exists() })
-		if op := n.view().Operation; op.Rev != look(&n.dcs.mu, &n.dcs.rev) || op.Value.ID != "" {
+		if op := n.view().Operation; op.Rev != n.dcs.Picture(prefix).Revision || op.Value.ID != "" {
 			t.Errorf("operation %+v", op)
 		}
 		if n.journal.count("record in the dcs ignored") == 0 {
