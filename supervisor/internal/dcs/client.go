@@ -31,7 +31,7 @@ type Store interface {
 // Config is what a Client is made of.
 type Config struct {
 	Store Store
-	// Prefix is where the cluster's records are. PatroniPrefix is the result of that function.
+	// Prefix is where the cluster's records are. PatroniPrefix is where Patroni's are, if any.
 	Prefix, PatroniPrefix string
 	Self                  core.Self
 	// Seals prove who wrote the records. Without seals, no proof is required.
@@ -42,7 +42,7 @@ type Config struct {
 	Sealed, FirstStart bool
 	// EventsChanged is called when a member may have published its events. It must not block.
 	EventsChanged func()
-	// PatroniRuns reports whether a Patroni on this host answers at the address of its REST interface.
+	// PatroniRuns reports whether a Patroni on this host answers at its REST address.
 	PatroniRuns func(address string) bool
 	Clock       func() cluster.Instant
 	Log         *slog.Logger

@@ -12,7 +12,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
-// besidePatroni returns a member whose PostgreSQL is the primary of a paused Patroni that has ended.
+// besidePatroni returns a member on the host of a paused Patroni that led and has ended.
 func besidePatroni(t *testing.T, dcs *dcstest.Register) *node {
 	dcs.PatroniSays("initialize", "7001", "leader", "Node1", "config", `{"ttl": 30, "pause": true}`,
 		"members/Node1", `{"conn_url": "postgres://a:5432/postgres", "api_url": "http://a:8008/patroni"}`)

@@ -44,8 +44,8 @@ func (c *Client) maxReadInterval() time.Duration { return 10 * c.readInterval() 
 // to viewChanged, which must neither block nor call the client.
 //
 // It reads all records on request, after some time without any change, and at regular intervals. In
-// between, a watch delivers the changes. A change from the watch is as reliable as a read. Only later
-// changes can be missing, and a transaction that was decided on an old view fails at its compares.
+// between, a watch delivers the changes. A change from the watch is as reliable as a read. Only
+// later changes can be missing, and a transaction decided on an old view fails at its compares.
 func (c *Client) Run(ctx context.Context, viewChanged func(*cluster.View)) {
 	defer c.running.Wait()
 	c.viewChanged = viewChanged
@@ -97,8 +97,8 @@ func (c *Client) readAll(life context.Context) (cluster.Revision, bool) {
 	if err == nil {
 		view, err = c.decodeRecords(ctx, life, picture)
 	}
-	// allSealed may wait for the disk, so it is called before mu is locked: transactions need mu.
-	// Only this goroutine changes strict.
+	// allSealed may wait for the disk, so it is called before mu is locked: the loop needs mu. Only
+	// this goroutine changes strict.
 	sealed := err == nil && len(c.Seals) > 0 && !c.strict && c.allSealed(picture)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -148,7 +148,7 @@ func (c *Client) decodeRecords(ctx, life context.Context, picture dcsdata.ReadRe
 	return view, nil
 }
 
-// readHealth returns when the last successful read was sent, and why the last read failed if it did.
+// readHealth returns when the last successful read was sent, and the error of the last read.
 func (c *Client) readHealth() (readAt cluster.Instant, problem string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
