@@ -22,7 +22,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
@@ -109,10 +109,10 @@ func (b *browser) logIn(user, password string) {
 
 // requestsOfDialogs returns what the supervisor has to understand when a dialog of the console
 // sends the values of its fields.
-func requestsOfDialogs() map[string]status.Request {
+func requestsOfDialogs() map[string]operation.Request {
 	at := time.Date(2030, 1, 2, 3, 4, 0, 0, time.UTC)
 	all := cluster.RestartRequest{Members: []string{"b"}, InPlace: true, Force: true}
-	return map[string]status.Request{
+	return map[string]operation.Request{
 		"switchover.send({candidate: 'b', cut: 'on', at: '2030-01-02T03:04'}": {
 			Kind: "switchover", To: "b", Force: true, ScheduledAt: at, Window: time.Minute,
 		},
@@ -120,10 +120,10 @@ func requestsOfDialogs() map[string]status.Request {
 		"restart.send({member: 'b', in_place: 'on', anyway: 'on'}": {Kind: "restart", Restart: all},
 		"restart.send({member: '*'}":                               {Kind: "restart", Restart: cluster.RestartRequest{Pending: true}},
 		"reinitialize.send({member: 'b', from: 'c'}":               {Kind: "reinit", From: "c", To: "b"},
-		"forget.check({member: 'b'}":                               {Kind: status.Forget, To: "b", DryRun: true},
-		"forget.send({member: 'b'}":                                {Kind: status.Forget, To: "b"},
-		"dismantle.check({name: 'demo'}":                           {Kind: status.Dismantle, DryRun: true},
-		"dismantle.send({name: 'demo'}":                            {Kind: status.Dismantle},
+		"forget.check({member: 'b'}":                               {Kind: operation.Forget, To: "b", DryRun: true},
+		"forget.send({member: 'b'}":                                {Kind: operation.Forget, To: "b"},
+		"dismantle.check({name: 'demo'}":                           {Kind: operation.Dismantle, DryRun: true},
+		"dismantle.send({name: 'demo'}":                            {Kind: operation.Dismantle},
 	}
 }
 
@@ -140,15 +140,15 @@ func TestConsoleUnderAttack(t *testing.T) {
 	source := &apitest.Source{}
 	source.Publish(snapshot)
 	var changes, scripts, foreignPosts atomic.Int32
-	var asked atomic.Pointer[status.Request]
+	var asked atomic.Pointer[operation.Request]
 	config := api.Config{
 		Source: source, Now: func() cluster.Instant { return apitest.Now },
 		Auth: api.Auth{Users: []api.User{
 			{Name: "ada", Role: api.Admin, Password: func() (string, error) { return "secret", nil }},
 		}},
-		Operator: apitest.Operator(func(_ context.Context, r status.Request) (cluster.Operation, error) {
+		Operator: apitest.Operator(func(_ context.Context, r operation.Request) (cluster.Operation, error) {
 			changes.Add(1)
-			if asked.Store(&r); r.Kind != status.Pause {
+			if asked.Store(&r); r.Kind != operation.Pause {
 				return cluster.Operation{}, &cluster.Refusal{Reason: "not now"}
 			}
 			return cluster.Operation{}, nil

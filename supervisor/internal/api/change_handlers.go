@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // serveSwitchover requests a switchover. The body may have leader, candidate, cut_clients,
@@ -19,7 +19,7 @@ func (s *Server) serveSwitchover(w http.ResponseWriter, r *http.Request) {
 	f := bodyFields{
 		"leader": &leader, "candidate": &candidate, "cut_clients": &cut, "scheduled_at": &at, "window": &window,
 	}.readBody(w, r)
-	request := status.Request{Kind: string(cluster.Switchover), From: leader, To: candidate, Force: cut}
+	request := operation.Request{Kind: cluster.Switchover, From: leader, To: candidate, Force: cut}
 	if f == nil {
 		f = addSchedule(&request, at, window)
 	}
@@ -48,7 +48,7 @@ func (s *Server) serveFailover(w http.ResponseWriter, r *http.Request) {
 	if leader != "" {
 		kind = cluster.Switchover
 	}
-	s.serveOperation(w, r, f, status.Request{Kind: string(kind), From: leader, To: candidate, Force: force})
+	s.serveOperation(w, r, f, operation.Request{Kind: kind, From: leader, To: candidate, Force: force})
 }
 
 // serveReinitialize requests that a copy of another member's data replaces the data directory of a
@@ -68,7 +68,7 @@ func (s *Server) serveReinitialize(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	doNotWaitByDefault(r)
-	s.serveOperation(w, r, f, status.Request{Kind: string(cluster.Reinit), From: from, To: member})
+	s.serveOperation(w, r, f, operation.Request{Kind: cluster.Reinit, From: from, To: member})
 }
 
 // serveCancel cancels a pending or scheduled operation. The query parameter id is its ID. The query
@@ -86,7 +86,7 @@ func (s *Server) serveCancel(w http.ResponseWriter, r *http.Request) {
 	}
 	q := r.URL.Query()
 	op, f := s.submitRequest(r.Context(),
-		status.Request{Kind: status.Cancel, To: cmp.Or(q.Get("id"), q.Get("member")), By: callerName(r)})
+		operation.Request{Kind: operation.Cancel, To: cmp.Or(q.Get("id"), q.Get("member")), By: callerName(r)})
 	switch {
 	case f != nil && f.code == http.StatusPreconditionFailed:
 		(&failure{http.StatusConflict, f.reason, v.pendingOperation()}).writeResponse(w)
@@ -100,7 +100,7 @@ func (s *Server) serveCancel(w http.ResponseWriter, r *http.Request) {
 // serveForgetMember removes a member that will not come back. The query parameter member contains
 // its name. With dry_run=true, it only checks whether the member may be removed.
 func (s *Server) serveForgetMember(w http.ResponseWriter, r *http.Request) {
-	request := status.Request{Kind: status.Forget, To: r.URL.Query().Get("member"), By: callerName(r)}
+	request := operation.Request{Kind: operation.Forget, To: r.URL.Query().Get("member"), By: callerName(r)}
 	dry, f := isDryRun(r)
 	request.DryRun = dry
 	if f == nil && request.To == "" {
@@ -149,14 +149,14 @@ func (s *Server) changeConfiguration(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) changePause(w http.ResponseWriter, r *http.Request, pause json.RawMessage) {
 	var f *failure
-	request := status.Request{By: callerName(r)}
+	request := operation.Request{By: callerName(r)}
 	switch string(pause) {
 	case "":
 		f = badRequest("nothing to change: give pause or postgresql")
 	case "true":
-		request.Kind = status.Pause
+		request.Kind = operation.Pause
 	case "false", "null":
-		request.Kind = status.Resume
+		request.Kind = operation.Resume
 	default:
 		f = badRequest("pause: must be true, false or null")
 	}
@@ -168,6 +168,6 @@ func (s *Server) changePause(w http.ResponseWriter, r *http.Request, pause json.
 		return
 	}
 	c := s.describeConfiguration(s.currentView())
-	c.Pause = request.Kind == status.Pause
+	c.Pause = request.Kind == operation.Pause
 	writeJSON(w, http.StatusOK, c)
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // typed returns the Authorization header of the console, with a login that somebody has typed.
@@ -50,7 +50,7 @@ func TestChangesFromWebPages(t *testing.T) {
 		{"no Origin", users, map[string]string{"Origin": ""}, 403},
 		{"a client certificate instead of a password", api.Auth{Verify: api.VerifyRequired}, nil, 403},
 	} {
-		source, took := published(apitest.Primary()), status.Request{}
+		source, took := published(apitest.Primary()), operation.Request{}
 		server := api.New(api.Config{Source: source, Operator: accepting(source, &took), Auth: c.auth})
 		r := httptest.NewRequest(http.MethodPost, "https://db1:8008/switchover?wait=false", strings.NewReader("{}"))
 		for _, headers := range []map[string]string{console, c.change} {

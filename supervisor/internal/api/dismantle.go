@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // Dismantling is the response to a DELETE of the cluster.
@@ -31,7 +31,7 @@ func (s *Server) serveDismantle(w http.ResponseWriter, r *http.Request) {
 		writeNotReady(w)
 		return
 	}
-	request := status.Request{Kind: status.Dismantle, By: callerName(r)}
+	request := operation.Request{Kind: operation.Dismantle, By: callerName(r)}
 	name := r.URL.Query().Get("name")
 	dry, f := isDryRun(r)
 	request.DryRun = dry
@@ -77,4 +77,13 @@ func (v *view) dismantlingState() string {
 		return string(cluster.Pending)
 	}
 	return ""
+}
+
+// GiveBackPath is the path at which the leader gives the cluster back to Patroni.
+const GiveBackPath = "/v1/give-back"
+
+// serveGiveBack lets the member of Patroni that the body names lead again.
+func (s *Server) serveGiveBack(w http.ResponseWriter, r *http.Request) {
+	request := operation.Request{Kind: operation.GiveBack}
+	s.serveOperation(w, r, bodyFields{"member": &request.To}.readBody(w, r), request)
 }

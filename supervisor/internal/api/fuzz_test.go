@@ -13,7 +13,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // FuzzRequest sends arbitrary requests with all rights. The server must never answer with an
@@ -28,7 +28,7 @@ func FuzzRequest(f *testing.F) {
 	f.Add("DELETE", "/v1/members", "member=a", "")
 	f.Add("GET", "/readiness", "mode=write&lag=1", "")
 	f.Fuzz(func(t *testing.T, method, path, query, body string) {
-		source, took := published(apitest.Quorum()), status.Request{}
+		source, took := published(apitest.Quorum()), operation.Request{}
 		s := api.New(
 			api.Config{
 				Source:   source,

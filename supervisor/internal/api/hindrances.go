@@ -8,7 +8,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 func (s *Server) serveV1Hindrances(w http.ResponseWriter, _ *http.Request) {
@@ -33,7 +33,7 @@ func (s *Server) restartHindrances(v *view, steps []RestartStep) []Hindrance {
 	if steps[n].Action != string(cluster.Switchover) {
 		return s.ownHindrances()
 	}
-	forecast, err := s.config.Operator.PreviewSwitchover(status.Request{Kind: string(cluster.Switchover), From: leader})
+	forecast, err := s.config.Operator.PreviewSwitchover(operation.Request{Kind: cluster.Switchover, From: leader})
 	if err != nil {
 		return nil
 	}

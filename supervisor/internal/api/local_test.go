@@ -13,7 +13,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // TestSocketIdentifiesCaller requests a change over a real Unix socket. A killed supervisor has
@@ -23,7 +23,7 @@ func TestSocketIdentifiesCaller(t *testing.T) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	source, took := published(apitest.Primary()), status.Request{}
+	source, took := published(apitest.Primary()), operation.Request{}
 	server := open(t, api.Config{Source: source, Operator: accepting(source, &took)})
 	if err := server.ServeLocal(path); err != nil {
 		t.Fatal(err)

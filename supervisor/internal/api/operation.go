@@ -7,13 +7,20 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
+
+// Operations takes the requests of operators: see desk.Desk. An error that contains a
+// *cluster.Refusal becomes status code 412, and any other one 503.
+type Operations interface {
+	Submit(context.Context, operation.Request) (cluster.Operation, error)
+	Preview(operation.Request) (operation.Change, error)
+	PreviewSwitchover(operation.Request) (core.Forecast, error)
+}
 
 const (
 	// submitWait limits how long it may take to write a request to the DCS.
@@ -39,13 +46,13 @@ func (v *view) isOperationPending() bool {
 }
 
 func (v *view) describeOperations() OperationStatus {
-	return OperationStatus{Version, v.lastOperation(), v.lastReinits(), v.lastRestart(), v.describeSchedule()}
+	return OperationStatus{Version, v.lastOperation(), v.lastReinits(), v.lastRestart(), v.describeSchedule(), v.lastProcedure()}
 }
 
 // serveOperation submits a request. It responds when the operation has ended, or at once with
 // wait=false. If f is not nil, an earlier check has failed: it responds with f and does not submit
 // the request.
-func (s *Server) serveOperation(w http.ResponseWriter, r *http.Request, f *failure, request status.Request) {
+func (s *Server) serveOperation(w http.ResponseWriter, r *http.Request, f *failure, request operation.Request) {
 	wait, bad := parseWait(r)
 	if f == nil {
 		f = bad
@@ -62,6 +69,8 @@ func (s *Server) serveOperation(w http.ResponseWriter, r *http.Request, f *failu
 	case !request.ScheduledAt.IsZero():
 		op.ScheduledAt, op.Until = formatTime(request.ScheduledAt), formatTime(request.ScheduledAt.Add(request.Window))
 		writeJSON(w, http.StatusAccepted, Accepted{Version, op.Kind + " scheduled", op})
+	case op.State == string(cluster.Done):
+		writeOperationResult(w, op)
 	case !wait:
 		writeJSON(w, http.StatusAccepted, Accepted{Version, op.Kind + " accepted", op})
 	default:
@@ -80,9 +89,9 @@ func parseWait(r *http.Request) (bool, *failure) {
 	}
 }
 
-// submitRequest passes a request to the loop. While one request is being submitted, other callers
-// get an error at once. If the loop does not answer, the caller waits for submitWait.
-func (s *Server) submitRequest(ctx context.Context, request status.Request) (*Operation, *failure) {
+// submitRequest passes a request to the engine. While one request is being submitted, other callers
+// get an error at once. If the engine does not answer, the caller waits for submitWait.
+func (s *Server) submitRequest(ctx context.Context, request operation.Request) (*Operation, *failure) {
 	v := s.currentView()
 	if v == nil {
 		return nil, &failure{
@@ -90,8 +99,10 @@ func (s *Server) submitRequest(ctx context.Context, request status.Request) (*Op
 			reason: "the supervisor has just started and has observed nothing yet",
 		}
 	}
-	if refused := v.pendingConflict(request); refused != nil {
-		return nil, refused
+	if v.View != nil {
+		if pending, refused := operation.Conflict(v.View, request); refused != nil {
+			return nil, &failure{http.StatusConflict, refused.Reason, describeOperation(pending)}
+		}
 	}
 	select {
 	case s.submitSlot <- struct{}{}:
@@ -104,7 +115,7 @@ func (s *Server) submitRequest(ctx context.Context, request status.Request) (*Op
 }
 
 // logChange logs a requested change, and why it was not accepted if f is not nil.
-func (s *Server) logChange(r status.Request, f *failure) {
+func (s *Server) logChange(r operation.Request, f *failure) {
 	entry := s.config.Log.With(
 		"change", r.Kind, "by", r.By, "from", r.From, "to", r.To, "force", r.Force, "dry_run", r.DryRun,
 	)
@@ -118,31 +129,12 @@ func (s *Server) logChange(r status.Request, f *failure) {
 	}
 }
 
-// pendingConflict returns an error with the pending operation if the request has to wait for the
-// end of that operation. Otherwise it returns nil.
-func (v *view) pendingConflict(r status.Request) *failure {
-	asked := cluster.Operation{Kind: cluster.OperationKind(r.Kind), From: r.From, To: r.To, Force: r.Force}
-	if v.View == nil || !r.ScheduledAt.IsZero() {
-		return nil
-	}
-	if restart := v.View.Restart.Value; asked.Kind == cluster.Restart && restart.State == cluster.Pending {
-		return &failure{http.StatusConflict, restart.String() + " is under way", describeOperation(restart.Operation)}
-	}
-	if !slices.Contains(cluster.OperationKinds(), asked.Kind) {
-		return nil
-	}
-	if pending, refused := core.InTheWay(v.View, asked); refused != nil {
-		return &failure{http.StatusConflict, refused.Reason, describeOperation(pending)}
-	}
-	return nil
-}
-
 type submitResult struct {
 	operation cluster.Operation
 	err       error
 }
 
-func (s *Server) submitWithTimeout(ctx context.Context, request status.Request) (*Operation, *failure) {
+func (s *Server) submitWithTimeout(ctx context.Context, request operation.Request) (*Operation, *failure) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), submitWait)
 	answer := make(chan submitResult, 1)
 	go func() {

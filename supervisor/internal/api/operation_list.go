@@ -23,7 +23,7 @@ func (s *Server) serveV1Operations(w http.ResponseWriter, _ *http.Request) {
 func (v *view) listOperations() []Operation {
 	now := v.describeOperations()
 	out := append(append([]Operation{}, now.Schedule...), now.Reinits...)
-	for _, op := range []*Operation{now.Operation, now.Restart} {
+	for _, op := range []*Operation{now.Operation, now.Restart, now.Procedure} {
 		if op != nil {
 			out = append(out, *op)
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -49,8 +50,8 @@ func withOperation(op cluster.Operation) *status.Snapshot {
 
 // accepting returns an Operator that accepts a request, publishes it as a pending operation, and
 // stores it in took.
-func accepting(source *apitest.Source, took *status.Request) apitest.Operator {
-	return func(_ context.Context, r status.Request) (cluster.Operation, error) {
+func accepting(source *apitest.Source, took *operation.Request) apitest.Operator {
+	return func(_ context.Context, r operation.Request) (cluster.Operation, error) {
 		*took = r
 		op := cluster.Operation{
 			ID:    "op1",
@@ -60,7 +61,7 @@ func accepting(source *apitest.Source, took *status.Request) apitest.Operator {
 			By:    r.By,
 			State: cluster.Pending,
 		}
-		if r.Kind != status.Pause && r.Kind != status.Resume {
+		if r.Kind != operation.Pause && r.Kind != operation.Resume {
 			source.Publish(withOperation(op))
 		}
 		return op, nil
@@ -71,60 +72,60 @@ func TestAcceptedRequests(t *testing.T) {
 	for _, c := range []struct {
 		method, target, body string
 		code                 int
-		want                 status.Request
+		want                 operation.Request
 	}{
 		{"POST", "/switchover?wait=false", `{"leader":"mdw","candidate":"standby"}`, 202,
-			status.Request{Kind: "switchover", From: "mdw", To: "standby", By: "root@localhost"}},
+			operation.Request{Kind: "switchover", From: "mdw", To: "standby", By: "root@localhost"}},
 		{"POST", "/switchover?wait=false", `{"leader":"mdw","candidate":null,"scheduled_at":null}`,
-			202, status.Request{Kind: "switchover", From: "mdw", By: "root@localhost"}},
+			202, operation.Request{Kind: "switchover", From: "mdw", By: "root@localhost"}},
 		{"POST", "/switchover?wait=false", `{"cut_clients":true}`, 202,
-			status.Request{Kind: "switchover", Force: true, By: "root@localhost"}},
-		{"POST", "/switchover?wait=false", ``, 202, status.Request{Kind: "switchover", By: "root@localhost"}},
+			operation.Request{Kind: "switchover", Force: true, By: "root@localhost"}},
+		{"POST", "/switchover?wait=false", ``, 202, operation.Request{Kind: "switchover", By: "root@localhost"}},
 		{"POST", "/failover?wait=false", `{"candidate":"standby"}`, 202,
-			status.Request{Kind: "failover", To: "standby", By: "root@localhost"}},
+			operation.Request{Kind: "failover", To: "standby", By: "root@localhost"}},
 		{"POST", "/failover?wait=false", `{"candidate":"standby","accept_data_loss":true}`, 202,
-			status.Request{Kind: "failover", To: "standby", Force: true, By: "root@localhost"}},
+			operation.Request{Kind: "failover", To: "standby", Force: true, By: "root@localhost"}},
 		{"POST", "/failover?wait=false", `{"leader":"mdw","candidate":"standby"}`, 202,
-			status.Request{Kind: "switchover", From: "mdw", To: "standby", By: "root@localhost"}},
-		{"POST", "/reinitialize", ``, 202, status.Request{Kind: "reinit", To: "mdw", By: "root@localhost"}},
+			operation.Request{Kind: "switchover", From: "mdw", To: "standby", By: "root@localhost"}},
+		{"POST", "/reinitialize", ``, 202, operation.Request{Kind: "reinit", To: "mdw", By: "root@localhost"}},
 		{"POST", "/reinitialize", `{"force":true,"from-leader":true,"member":"standby"}`, 202,
-			status.Request{Kind: "reinit", From: "mdw", To: "standby", By: "root@localhost"}},
+			operation.Request{Kind: "reinit", From: "mdw", To: "standby", By: "root@localhost"}},
 		{"POST", "/reinitialize", `{"from":"standby1","member":"standby"}`, 202,
-			status.Request{Kind: "reinit", From: "standby1", To: "standby", By: "root@localhost"}},
-		{"POST", "/switchover", `{"leader":"mdw","scheduled_at":"2030-01-01T02:00+01:00"}`, 202, status.Request{
+			operation.Request{Kind: "reinit", From: "standby1", To: "standby", By: "root@localhost"}},
+		{"POST", "/switchover", `{"leader":"mdw","scheduled_at":"2030-01-01T02:00+01:00"}`, 202, operation.Request{
 			Kind: "switchover", From: "mdw", By: "root@localhost", Window: time.Minute,
 			ScheduledAt: time.Date(2030, 1, 1, 1, 0, 0, 0, time.UTC),
 		}},
-		{"POST", "/v1/restart", `{"scheduled_at":"2030-01-01T01:00:00Z","window":"30m"}`, 202, status.Request{
+		{"POST", "/v1/restart", `{"scheduled_at":"2030-01-01T01:00:00Z","window":"30m"}`, 202, operation.Request{
 			Kind: "restart", By: "root@localhost", Window: 30 * time.Minute,
 			ScheduledAt: time.Date(2030, 1, 1, 1, 0, 0, 0, time.UTC),
 		}},
-		{"POST", "/restart?wait=false", `{"role":"master","postgres_version":"17.3","timeout":"10"}`, 202, status.Request{
+		{"POST", "/restart?wait=false", `{"role":"master","postgres_version":"17.3","timeout":"10"}`, 202, operation.Request{
 			Kind: "restart", By: "root@localhost", Restart: cluster.RestartRequest{Members: []string{"mdw"}, InPlace: true},
 		}},
-		{"POST", "/restart", `{"schedule":"2030-01-01 01:00:00+00:00","restart_pending":true}`, 202, status.Request{
+		{"POST", "/restart", `{"schedule":"2030-01-01 01:00:00+00:00","restart_pending":true}`, 202, operation.Request{
 			Kind: "restart", By: "root@localhost", Window: time.Minute,
 			ScheduledAt: time.Date(2030, 1, 1, 1, 0, 0, 0, time.UTC),
 			Restart:     cluster.RestartRequest{Members: []string{"mdw"}, InPlace: true, Pending: true},
 		}},
-		{"POST", "/v1/restart", `{"members":["standby"],"anyway":true}`, 202, status.Request{
+		{"POST", "/v1/restart", `{"members":["standby"],"anyway":true}`, 202, operation.Request{
 			Kind: "restart", By: "root@localhost", Restart: cluster.RestartRequest{Members: []string{"standby"}, Force: true},
 		}},
-		{"POST", "/v1/restart", `{"pending":true,"in_place":true}`, 202, status.Request{
+		{"POST", "/v1/restart", `{"pending":true,"in_place":true}`, 202, operation.Request{
 			Kind: "restart", By: "root@localhost", Restart: cluster.RestartRequest{Pending: true, InPlace: true},
 		}},
 		{"DELETE", "/v1/members?member=standby", ``, 200,
-			status.Request{Kind: "forget", To: "standby", By: "root@localhost"}},
+			operation.Request{Kind: "forget", To: "standby", By: "root@localhost"}},
 		{"DELETE", "/v1/members?member=standby&dry_run=true", ``, 200,
-			status.Request{Kind: "forget", To: "standby", DryRun: true, By: "root@localhost"}},
-		{"DELETE", "/v1/cluster?name=demo", ``, 200, status.Request{Kind: "dismantle", By: "root@localhost"}},
+			operation.Request{Kind: "forget", To: "standby", DryRun: true, By: "root@localhost"}},
+		{"DELETE", "/v1/cluster?name=demo", ``, 200, operation.Request{Kind: "dismantle", By: "root@localhost"}},
 		{"DELETE", "/v1/cluster?name=demo&dry_run=true", ``, 200,
-			status.Request{Kind: "dismantle", DryRun: true, By: "root@localhost"}},
-		{"PATCH", "/config", `{"pause":true}`, 200, status.Request{Kind: "pause", By: "root@localhost"}},
-		{"PATCH", "/config", `{"pause":null}`, 200, status.Request{Kind: "resume", By: "root@localhost"}},
-		{"PATCH", "/config", `{"pause":false}`, 200, status.Request{Kind: "resume", By: "root@localhost"}},
+			operation.Request{Kind: "dismantle", DryRun: true, By: "root@localhost"}},
+		{"PATCH", "/config", `{"pause":true}`, 200, operation.Request{Kind: "pause", By: "root@localhost"}},
+		{"PATCH", "/config", `{"pause":null}`, 200, operation.Request{Kind: "resume", By: "root@localhost"}},
+		{"PATCH", "/config", `{"pause":false}`, 200, operation.Request{Kind: "resume", By: "root@localhost"}},
 	} {
-		source, took := &apitest.Source{}, status.Request{}
+		source, took := &apitest.Source{}, operation.Request{}
 		source.Publish(apitest.Primary())
 		got := send(serverOf(source, accepting(source, &took)), c.method, c.target, c.body)
 		if got.Code != c.code {
@@ -139,7 +140,7 @@ func TestAcceptedRequests(t *testing.T) {
 func TestBadRequestsNeverReachTheOperator(t *testing.T) {
 	source := &apitest.Source{}
 	source.Publish(apitest.Primary())
-	server := serverOf(source, func(context.Context, status.Request) (cluster.Operation, error) {
+	server := serverOf(source, func(context.Context, operation.Request) (cluster.Operation, error) {
 		t.Error("the operator was asked")
 		return cluster.Operation{}, nil
 	})
@@ -199,7 +200,7 @@ func TestRefusedRequests(t *testing.T) {
 		source.Publish(apitest.Primary())
 		server := serverOf(
 			source,
-			func(context.Context, status.Request) (cluster.Operation, error) { return cluster.Operation{}, c.err },
+			func(context.Context, operation.Request) (cluster.Operation, error) { return cluster.Operation{}, c.err },
 		)
 		for _, target := range []string{"/switchover", "/reinitialize"} {
 			if got := send(server, "POST", target, ""); got.Code != c.code ||
@@ -211,7 +212,7 @@ func TestRefusedRequests(t *testing.T) {
 }
 
 func TestAnotherOperationIsPending(t *testing.T) {
-	source, took := &apitest.Source{}, status.Request{}
+	source, took := &apitest.Source{}, operation.Request{}
 	source.Publish(withOperation(cluster.Operation{ID: "op0", Kind: cluster.Failover, To: "standby1", State: cluster.Pending}))
 	server := serverOf(source, accepting(source, &took))
 	for _, target := range []string{"/switchover", "/reinitialize"} {
@@ -248,7 +249,7 @@ func TestReinitIsPending(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			source := &apitest.Source{}
 			source.Publish(with(cluster.Failed))
-			server := serverOf(source, func(_ context.Context, r status.Request) (cluster.Operation, error) {
+			server := serverOf(source, func(_ context.Context, r operation.Request) (cluster.Operation, error) {
 				source.Publish(with(cluster.Pending))
 				time.AfterFunc(time.Second, func() { source.Publish(with(cluster.Done)) })
 				return cluster.Operation{ID: "op1", Kind: cluster.OperationKind(r.Kind), To: r.To, State: cluster.Pending}, nil
@@ -277,7 +278,7 @@ func TestRestartIsPending(t *testing.T) {
 
 // Ensure a forced failover replaces a failover without force, which may never end.
 func TestForcedFailoverReplacesPlainOne(t *testing.T) {
-	source, took := &apitest.Source{}, status.Request{}
+	source, took := &apitest.Source{}, operation.Request{}
 	source.Publish(withOperation(cluster.Operation{ID: "op0", Kind: cluster.Failover, To: "standby", State: cluster.Pending}))
 	got := send(
 		serverOf(source, accepting(source, &took)),
@@ -301,16 +302,16 @@ func TestCancel(t *testing.T) {
 		{errors.New("the DCS did not answer"), 503, "the DCS did not answer"},
 	} {
 		for target, member := range map[string]string{"/switchover": "", "/v1/operation": "", "/v1/operation?member=b": "b"} {
-			source, took := &apitest.Source{}, status.Request{}
+			source, took := &apitest.Source{}, operation.Request{}
 			source.Publish(
 				withOperation(cluster.Operation{ID: "op0", Kind: cluster.Failover, To: "standby", State: cluster.Pending}),
 			)
-			server := serverOf(source, func(_ context.Context, r status.Request) (cluster.Operation, error) {
+			server := serverOf(source, func(_ context.Context, r operation.Request) (cluster.Operation, error) {
 				took = r
 				return cluster.Operation{ID: "op0", Kind: cluster.Failover, State: cluster.Failed}, c.err
 			})
 			got := send(server, "DELETE", target, "")
-			if got.Code != c.code || !strings.Contains(got.Body.String(), c.says) || took.Kind != status.Cancel || took.To != member {
+			if got.Code != c.code || !strings.Contains(got.Body.String(), c.says) || took.Kind != operation.Cancel || took.To != member {
 				t.Errorf("%s: got %d %s, submitted %+v", target, got.Code, got.Body, took)
 			}
 		}
@@ -339,7 +340,7 @@ func TestSwitchoverIsWaitedFor(t *testing.T) {
 			"replaced by another operation: failover to standby1"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			source, took := &apitest.Source{}, status.Request{}
+			source, took := &apitest.Source{}, operation.Request{}
 			source.Publish(apitest.Primary())
 			server := serverOf(source, accepting(source, &took))
 			start := time.Now()
@@ -357,7 +358,7 @@ func TestSwitchoverIsWaitedFor(t *testing.T) {
 
 func TestSwitchoverThatNeverEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, took := &apitest.Source{}, status.Request{}
+		source, took := &apitest.Source{}, operation.Request{}
 		source.Publish(apitest.Primary())
 		start := time.Now()
 		got := send(serverOf(source, accepting(source, &took)), "POST", "/switchover", "")
@@ -375,7 +376,7 @@ func TestHungOperator(t *testing.T) {
 		source := &apitest.Source{}
 		source.Publish(apitest.Primary())
 		release := make(chan struct{})
-		server := serverOf(source, func(context.Context, status.Request) (cluster.Operation, error) {
+		server := serverOf(source, func(context.Context, operation.Request) (cluster.Operation, error) {
 			<-release
 			return cluster.Operation{}, errors.New("too late")
 		})
@@ -444,7 +445,7 @@ func TestWhoMayChangeSomething(t *testing.T) {
 		{"address that may not", limited, caller{remote: "10.0.1.2:1", user: "u", password: "secret"}, 403},
 		{"socket despite changes_from", limited, caller{remote: "@", uid: "0"}, 202},
 	} {
-		source, took := &apitest.Source{}, status.Request{}
+		source, took := &apitest.Source{}, operation.Request{}
 		source.Publish(apitest.Primary())
 		server := api.New(api.Config{Source: source, Operator: accepting(source, &took), Auth: c.auth})
 		r := httptest.NewRequest("POST", "/switchover?wait=false", nil)
@@ -530,7 +531,7 @@ func TestRequestsByRole(t *testing.T) {
 				if token && c.name == "eve" && c.password == "all" {
 					continue // as a token, this password belongs to ada
 				}
-				source, took := published(apitest.Primary()), status.Request{}
+				source, took := published(apitest.Primary()), operation.Request{}
 				server := api.New(api.Config{Source: source, Operator: accepting(source, &took), Auth: auth})
 				r := httptest.NewRequest(q.method, q.path, strings.NewReader(q.body))
 				r.RemoteAddr = "10.0.0.9:1"
@@ -596,7 +597,7 @@ func TestHealthChecksStayOpen(t *testing.T) {
 // TestWrongPasswordsAreLimited sends wrong passwords until the server refuses the address. Other
 // addresses must still be served.
 func TestWrongPasswordsAreLimited(t *testing.T) {
-	source, took, now := published(apitest.Primary()), status.Request{}, apitest.Now
+	source, took, now := published(apitest.Primary()), operation.Request{}, apitest.Now
 	auth := api.Auth{
 		Users: []api.User{{Name: "u", Role: api.Admin, Password: func() (string, error) { return "secret", nil }}},
 	}
@@ -635,7 +636,7 @@ func TestWrongPasswordsAreLimited(t *testing.T) {
 // Ensure Patroni's calls cancel a scheduled operation of their kind, and pgvigil's call the one
 // with the given ID.
 func TestCancelScheduled(t *testing.T) {
-	source, took := &apitest.Source{}, status.Request{}
+	source, took := &apitest.Source{}, operation.Request{}
 	source.Publish(primaryWith(func(s *status.Snapshot) {
 		for _, kind := range []cluster.OperationKind{cluster.Restart, cluster.Switchover} {
 			op := cluster.Operation{ID: "id of " + string(kind), Kind: kind, State: cluster.Scheduled}
@@ -645,11 +646,11 @@ func TestCancelScheduled(t *testing.T) {
 	for target, want := range map[string]string{
 		"/switchover?member=b": "b", "/switchover?id=y": "y", "/switchover": "id of switchover", "/restart": "id of restart", "/v1/operation?id=x": "x", "/v1/operation": "",
 	} {
-		server := serverOf(source, func(_ context.Context, r status.Request) (cluster.Operation, error) {
+		server := serverOf(source, func(_ context.Context, r operation.Request) (cluster.Operation, error) {
 			took = r
 			return cluster.Operation{State: cluster.Failed}, nil
 		})
-		if got := send(server, "DELETE", target, ""); got.Code != 200 || took.Kind != status.Cancel || took.To != want {
+		if got := send(server, "DELETE", target, ""); got.Code != 200 || took.Kind != operation.Cancel || took.To != want {
 			t.Errorf("%s: got %d %s, submitted %+v", target, got.Code, got.Body, took)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni/patronitest"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -50,7 +51,7 @@ func askEveryMember(method, target, body string) (code int, text string) {
 		apitest.Primary(), apitest.Standby(), primaryWith(scheduled), standbyWith(quorate), standbyWith(synchronous),
 		standbyWith(func(s *status.Snapshot) { s.View.Members[1].Value.Tags = map[string]string{"zone": "b"} }),
 	} {
-		source, took := &apitest.Source{}, status.Request{}
+		source, took := &apitest.Source{}, operation.Request{}
 		source.Publish(snap)
 		if strings.HasPrefix(target, "/switchover") || strings.HasPrefix(target, "/failover") || target == "/restart" {
 			target += "?wait=false"

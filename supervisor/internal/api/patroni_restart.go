@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // servePatroniRestart restarts PostgreSQL of the member that responds, as Patroni does: a leader
@@ -26,7 +26,7 @@ func (s *Server) servePatroniRestart(w http.ResponseWriter, r *http.Request) {
 		writeNotReady(w)
 		return
 	}
-	request := status.Request{Kind: string(cluster.Restart)}
+	request := operation.Request{Kind: cluster.Restart}
 	request.Restart = cluster.RestartRequest{Members: []string{v.Name}, Pending: pending, InPlace: true}
 	if f == nil {
 		f = addSchedule(&request, at, "")

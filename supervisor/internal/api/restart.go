@@ -8,15 +8,14 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // serveRestart requests a restart of PostgreSQL on one or more members. The response does not wait
 // for the end unless the query has wait=true, because a restart of many members may take long.
 func (s *Server) serveRestart(w http.ResponseWriter, r *http.Request) {
 	var at, window string
-	request := status.Request{Kind: string(cluster.Restart)}
+	request := operation.Request{Kind: cluster.Restart}
 	want := &request.Restart
 	f := bodyFields{
 		"members": &want.Members, "pending": &want.Pending, "in_place": &want.InPlace, "anyway": &want.Force,
@@ -52,7 +51,7 @@ func (s *Server) serveV1Restart(w http.ResponseWriter, r *http.Request) {
 		Force: q.Get("anyway") == "true",
 	}
 	out := RestartPlan{APIVersion: Version, Possible: true, Steps: []RestartStep{}}
-	restart, err := s.config.Operator.PreviewRestart(status.Request{Kind: string(cluster.Restart), Restart: want})
+	plan, err := s.config.Operator.Preview(operation.Request{Kind: cluster.Restart, Restart: want})
 	var refused *cluster.Refusal
 	switch {
 	case errors.As(err, &refused):
@@ -61,7 +60,7 @@ func (s *Server) serveV1Restart(w http.ResponseWriter, r *http.Request) {
 		failureFromError(err).writeResponse(w)
 		return
 	default:
-		out.Steps = v.describeSteps(restart)
+		out.Steps = v.describeSteps(plan.Restart)
 		out.Hindrances = s.restartHindrances(v, out.Steps)
 	}
 	writeJSON(w, http.StatusOK, out)
@@ -83,7 +82,7 @@ func (v *view) lastRestart() *Operation {
 
 func (v *view) describeSteps(r cluster.RollingRestart) []RestartStep {
 	out := []RestartStep{}
-	for _, s := range core.RestartSteps(v.View, r) {
+	for _, s := range operation.RestartSteps(v.View, r) {
 		action := string(cluster.Restart)
 		if s.Leads && !s.Done && !r.InPlace {
 			action = string(cluster.Switchover)

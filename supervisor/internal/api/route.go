@@ -93,6 +93,7 @@ func (s *Server) documentRoutes() map[string]map[string]http.HandlerFunc {
 		},
 		"/v1/members": {http.MethodDelete: s.requireRole(Admin, s.serveForgetMember)},
 		"/v1/cluster": {http.MethodDelete: s.requireRole(Admin, s.serveDismantle)},
+		GiveBackPath:  {http.MethodPost: s.requireRole(Admin, s.serveGiveBack)},
 		"/v1/history": get(s.serveV1History),
 		"/v1/events":  get(s.serveV1Events),
 		"/v1/explain": get(s.serveV1Explain),

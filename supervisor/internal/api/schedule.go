@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/timetext"
 )
 
@@ -22,14 +22,14 @@ const longestWindow = 365 * 24 * time.Hour
 // CheckSchedule returns an error if a supervisor would find the fields scheduled_at and window of a
 // request wrong.
 func CheckSchedule(at, window string) error {
-	if f := addSchedule(new(status.Request), at, window); f != nil {
+	if f := addSchedule(new(operation.Request), at, window); f != nil {
 		return errors.New(f.reason)
 	}
 	return nil
 }
 
 // addSchedule adds the fields scheduled_at and window of a request body to the request.
-func addSchedule(request *status.Request, at, window string) *failure {
+func addSchedule(request *operation.Request, at, window string) *failure {
 	if at == "" {
 		if window != "" {
 			return badRequest("window: only scheduled operations have a window")

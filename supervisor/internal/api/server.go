@@ -38,10 +38,10 @@ type Config struct {
 	Ready <-chan struct{}
 	// Start says how long health checks wait after that.
 	Start Start
-	// Source and Operator connect the server with the loop: Source shows the loop's state, and
-	// Operator takes requests.
+	// Source and Operator connect the server with the supervisor: Source shows the loop's state,
+	// and Operator takes requests.
 	Source   Source
-	Operator status.Operator
+	Operator Operations
 	// Hindrances returns what a restart in place of this member's primary would interrupt or lose.
 	// For a standby, it returns what a new copy of the data would destroy. It may be nil.
 	Hindrances func() []core.Hindrance

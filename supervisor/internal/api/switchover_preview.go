@@ -7,6 +7,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -19,7 +20,7 @@ func (s *Server) serveV1Switchover(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	f, err := s.config.Operator.PreviewSwitchover(
-		status.Request{Kind: string(cluster.Switchover), From: q.Get("leader"), To: q.Get("candidate")},
+		operation.Request{Kind: cluster.Switchover, From: q.Get("leader"), To: q.Get("candidate")},
 	)
 	if err != nil {
 		failureFromError(err).writeResponse(w)

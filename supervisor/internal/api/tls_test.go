@@ -23,7 +23,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // authority is a certificate authority for 127.0.0.1.
@@ -135,7 +135,7 @@ func TestClientCertificates(t *testing.T) {
 		{api.VerifyRequired, false, 0, 0},
 		{api.VerifyRequired, true, 200, 202},
 	} {
-		files, source, took := a.files(t, "server"), published(apitest.Primary()), status.Request{}
+		files, source, took := a.files(t, "server"), published(apitest.Primary()), operation.Request{}
 		files.Verify = c.verify
 		server := open(
 			t,
@@ -229,7 +229,7 @@ func TestUnusableCertificates(t *testing.T) {
 // that accepts both HTTP and HTTPS.
 func TestPlainTextToo(t *testing.T) {
 	a := newAuthority(t)
-	files, source, took := a.files(t, "server"), published(apitest.Primary()), status.Request{}
+	files, source, took := a.files(t, "server"), published(apitest.Primary()), operation.Request{}
 	files.Verify, files.PlainText = api.VerifyOptional, true
 	server := open(
 		t,

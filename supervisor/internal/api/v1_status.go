@@ -21,6 +21,7 @@ func (v *view) describeStatus(now cluster.Instant) Status {
 		Members:    v.describeMembers(),
 		Operation:  v.lastOperation(),
 		Reinits:    v.lastReinits(),
+		Procedure:  v.lastProcedure(),
 		Restart:    v.lastRestart(),
 		Schedule:   v.describeSchedule(),
 		Decision:   v.currentDecision(),
@@ -170,6 +171,16 @@ func (v *view) memberRole(m cluster.Member) string {
 		return "replica"
 	}
 	return ""
+}
+
+// lastProcedure returns the last operation with stored steps, or nil if there was none.
+func (v *view) lastProcedure() *Operation {
+	if v.View == nil || v.View.Procedure.Value.ID == "" {
+		return nil
+	}
+	op := describeOperation(v.View.Procedure.Value.Operation)
+	op.Question = v.View.Procedure.Value.Question()
+	return op
 }
 
 // lastReinits returns the last reinit of each member.

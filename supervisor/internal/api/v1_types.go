@@ -31,8 +31,10 @@ type Status struct {
 	// Schedule contains the operations that wait for their time, and the last ones that were missed
 	// or cancelled.
 	Schedule []Operation `json:"schedule"`
-	Decision Decision    `json:"decision"`
-	Plugins  []Plugin    `json:"plugins"`
+	// Procedure is the last operation with stored steps.
+	Procedure *Operation `json:"procedure,omitempty"`
+	Decision  Decision   `json:"decision"`
+	Plugins   []Plugin   `json:"plugins"`
 }
 
 // Cluster contains the facts that are the same for every member.
@@ -241,6 +243,8 @@ type Operation struct {
 	Description string `json:"description,omitempty"`
 	ScheduledAt string `json:"scheduled_at,omitempty"`
 	Until       string `json:"until,omitempty"`
+	// Question is what a person must confirm before the operation goes on.
+	Question string `json:"question,omitempty"`
 	// Steps are the parts of a restart, in their order.
 	Steps []RestartStep `json:"steps,omitempty"`
 	// Handover says how long each stage of the handover took, as the member that responds saw it.
@@ -265,13 +269,13 @@ func (o *Operation) String() string {
 
 // Operations returns the operations of the status.
 func (s *Status) Operations() OperationStatus {
-	return OperationStatus{s.APIVersion, s.Operation, s.Reinits, s.Restart, s.Schedule}
+	return OperationStatus{s.APIVersion, s.Operation, s.Reinits, s.Restart, s.Schedule, s.Procedure}
 }
 
 // Pending returns the operations that have not ended.
 func (o OperationStatus) Pending() []Operation {
 	all := slices.Clone(o.Reinits)
-	for _, op := range []*Operation{o.Restart, o.Operation} {
+	for _, op := range []*Operation{o.Restart, o.Operation, o.Procedure} {
 		if op != nil {
 			all = append([]Operation{*op}, all...)
 		}
@@ -290,6 +294,9 @@ func (o OperationStatus) Waiting() []Operation {
 func (o OperationStatus) LatestLike(op *Operation) *Operation {
 	if op.Kind == string(cluster.Restart) {
 		return o.Restart
+	}
+	if o.Procedure != nil && o.Procedure.Kind == op.Kind {
+		return o.Procedure
 	}
 	for i := range o.Reinits {
 		if op.Kind == string(cluster.Reinit) && o.Reinits[i].To == op.To {
@@ -415,6 +422,7 @@ type OperationStatus struct {
 	Reinits    []Operation `json:"reinits"`
 	Restart    *Operation  `json:"restart"`
 	Schedule   []Operation `json:"schedule"`
+	Procedure  *Operation  `json:"procedure,omitempty"`
 }
 
 // OperationList is the document /v1/operations: the operations that are under way or scheduled, and

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -41,7 +42,7 @@ func TestDismantle(t *testing.T) {
 			t.Errorf("%q lacks %q", got.err, want)
 		}
 	}
-	want := []status.Request{
+	want := []operation.Request{
 		{Kind: "dismantle", DryRun: true, By: "root@localhost"}, {Kind: "dismantle", By: "root@localhost"},
 	}
 	if diff := cmp.Diff(want, s.requests()); diff != "" {

@@ -10,6 +10,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -17,7 +18,7 @@ import (
 // not wait for a supervisor that answers.
 func TestForget(t *testing.T) {
 	asked := 0
-	operator := func(context.Context, status.Request) (cluster.Operation, error) {
+	operator := func(context.Context, operation.Request) (cluster.Operation, error) {
 		if asked++; asked == 1 {
 			return cluster.Operation{}, &cluster.Refusal{Reason: "the supervisor of standby is running"}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
@@ -27,14 +28,14 @@ type story struct {
 	snapshots []*status.Snapshot
 
 	mu   sync.Mutex
-	took []status.Request
+	took []operation.Request
 }
 
 func tell(snapshots ...*status.Snapshot) *story {
 	return &story{Source: published(snapshots[0]), snapshots: snapshots}
 }
 
-func (s *story) submit(_ context.Context, r status.Request) (cluster.Operation, error) {
+func (s *story) submit(_ context.Context, r operation.Request) (cluster.Operation, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.took = append(s.took, r)
@@ -44,13 +45,13 @@ func (s *story) submit(_ context.Context, r status.Request) (cluster.Operation, 
 	return cluster.Operation{ID: "op1", Kind: cluster.OperationKind(r.Kind), From: r.From, To: r.To, State: cluster.Pending}, nil
 }
 
-func (s *story) requests() []status.Request {
+func (s *story) requests() []operation.Request {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.took
 }
 
-func operation(state cluster.OperationState, result string) cluster.Versioned[cluster.Operation] {
+func operationSnapshot(state cluster.OperationState, result string) cluster.Versioned[cluster.Operation] {
 	return cluster.Versioned[cluster.Operation]{Rev: 9, Value: cluster.Operation{
 		ID: "op1", Kind: cluster.Switchover, From: "mdw", To: "standby", State: state, Result: result,
 	}}
@@ -59,13 +60,13 @@ func operation(state cluster.OperationState, result string) cluster.Versioned[cl
 // switchover returns the snapshots of a switchover from mdw to standby.
 func switchover(end cluster.OperationState, result string) []*status.Snapshot {
 	stopped := func(s *status.Snapshot) {
-		s.View.Operation = operation(cluster.Pending, "")
+		s.View.Operation = operationSnapshot(cluster.Pending, "")
 		s.View.Members[0].Value.Status = cluster.StatusStopped
 		s.View.Leader.Value.Released, s.View.Leader.Value.Successor = true, "standby"
 	}
 	taken := func(s *status.Snapshot) {
 		stopped(s)
-		s.View.Operation = operation(end, result)
+		s.View.Operation = operationSnapshot(end, result)
 		s.View.Epoch.Value.Epoch = 8
 		s.View.Leader.Value = cluster.Leader{Holder: "standby", Epoch: 8}
 		s.Handover = status.Handover{ID: "op1", From: "mdw", StageTimes: spans(180, 0, 97, 21)}
@@ -99,7 +100,7 @@ func TestSwitchover(t *testing.T) {
 		"testdata/switchover_phases.txt",
 		regexp.MustCompile(`(?m)^ *`).ReplaceAllString(elapsed.ReplaceAllString(got.err, "#s"), ""),
 	)
-	if diff := cmp.Diff([]status.Request{{Kind: "switchover", From: "mdw", To: "standby", By: "root@localhost"}}, s.requests()); diff != "" {
+	if diff := cmp.Diff([]operation.Request{{Kind: "switchover", From: "mdw", To: "standby", By: "root@localhost"}}, s.requests()); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -187,7 +188,7 @@ func TestAskingBack(t *testing.T) {
 
 func TestRefusedOperation(t *testing.T) {
 	leaderless := primaryWith(func(s *status.Snapshot) { s.LeaderLive = false })
-	busy := primaryWith(func(s *status.Snapshot) { s.View.Operation = operation(cluster.Pending, "") })
+	busy := primaryWith(func(s *status.Snapshot) { s.View.Operation = operationSnapshot(cluster.Pending, "") })
 	for _, c := range []struct {
 		args string
 		snap *status.Snapshot
@@ -213,7 +214,7 @@ func TestRefusedOperation(t *testing.T) {
 			"mdw leads"},
 		{"pause", apitest.Primary(), errors.New("the DCS did not answer"), cli.ExitDCS, "the DCS did not answer"},
 	} {
-		operator := func(context.Context, status.Request) (cluster.Operation, error) { return cluster.Operation{}, c.err }
+		operator := func(context.Context, operation.Request) (cluster.Operation, error) { return cluster.Operation{}, c.err }
 		got := shell{}.run(t, append(strings.Fields(c.args), "--endpoint", serve(t, published(c.snap), operator))...)
 		if got.code != c.code || !strings.Contains(got.err, c.says) {
 			t.Errorf("%s: got %d %q", c.args, got.code, got.err)
@@ -227,13 +228,13 @@ func TestPauseAndResume(t *testing.T) {
 		command string
 		snap    *status.Snapshot
 		out     string
-		want    []status.Request
+		want    []operation.Request
 	}{
 		{"pause", apitest.Primary(), "cluster demo is now paused\n",
-			[]status.Request{{Kind: "pause", By: "root@localhost"}}},
+			[]operation.Request{{Kind: "pause", By: "root@localhost"}}},
 		{"pause", paused, "cluster demo is already paused\n", nil},
 		{"resume", paused, "cluster demo is not paused any more\n",
-			[]status.Request{{Kind: "resume", By: "root@localhost"}}},
+			[]operation.Request{{Kind: "resume", By: "root@localhost"}}},
 		{"resume", apitest.Primary(), "cluster demo is not paused\n", nil},
 	} {
 		s := tell(c.snap)
@@ -267,9 +268,9 @@ func TestWhyOfAnotherMember(t *testing.T) {
 // Ensure a pending operation can be cancelled. Ensure the command says so if the handover can no
 // longer be cancelled.
 func TestCancelOperation(t *testing.T) {
-	busy := primaryWith(func(s *status.Snapshot) { s.View.Operation = operation(cluster.Pending, "") })
+	busy := primaryWith(func(s *status.Snapshot) { s.View.Operation = operationSnapshot(cluster.Pending, "") })
 	var refusal error
-	endpoint := serve(t, published(busy), func(_ context.Context, r status.Request) (cluster.Operation, error) {
+	endpoint := serve(t, published(busy), func(_ context.Context, r operation.Request) (cluster.Operation, error) {
 		return cluster.Operation{
 			ID:     "op1",
 			Kind:   cluster.Switchover,
@@ -313,7 +314,7 @@ func TestReinit(t *testing.T) {
 		}
 	}
 	shell{}.run(t, "cancel", "standby", "--endpoint", endpoint)
-	if took := s.requests(); len(took) != 2 || took[1].Kind != status.Cancel || took[1].To != "standby" {
+	if took := s.requests(); len(took) != 2 || took[1].Kind != operation.Cancel || took[1].To != "standby" {
 		t.Errorf("requests %+v", took)
 	}
 }

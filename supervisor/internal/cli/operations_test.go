@@ -8,6 +8,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
@@ -58,7 +59,7 @@ func TestOperations(t *testing.T) {
 			t.Errorf("%s: %d %q %q", c.args, got.code, got.out, got.err)
 		}
 	}
-	if took := s.requests(); len(took) != 1 || took[0].Kind != status.Cancel || took[0].To != "op3" {
+	if took := s.requests(); len(took) != 1 || took[0].Kind != operation.Cancel || took[0].To != "op3" {
 		t.Errorf("requests %+v", took)
 	}
 }

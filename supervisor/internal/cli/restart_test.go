@@ -12,6 +12,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/apitest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/golden"
 )
@@ -35,7 +36,7 @@ func TestRestart(t *testing.T) {
 	if got.code != cli.ExitOK || !strings.HasPrefix(got.out, "restart done: PostgreSQL restarted on mdw, standby (") {
 		t.Errorf("%d %q %q", got.code, got.out, got.err)
 	}
-	want := []status.Request{{
+	want := []operation.Request{{
 		Kind: "restart", By: "root@localhost", Restart: cluster.RestartRequest{Members: []string{"mdw", "standby"}},
 	}}
 	if diff := cmp.Diff(want, s.requests()); diff != "" {
@@ -100,7 +101,7 @@ func TestSchedule(t *testing.T) {
 		}
 	}
 	at := time.Date(2030, 1, 1, 1, 0, 0, 0, time.UTC)
-	want := []status.Request{
+	want := []operation.Request{
 		{Kind: "switchover", By: "root@localhost", ScheduledAt: at, Window: time.Hour},
 		{Kind: "restart", By: "root@localhost", ScheduledAt: at, Window: time.Hour, Restart: cluster.RestartRequest{Members: []string{}, Pending: true}},
 	}

@@ -20,6 +20,7 @@ const (
 	KeyRestart   = "restart"
 	KeySchedule  = "schedule"
 	KeyPast      = "past"
+	KeyProcedure = "procedure"
 	KeySettings  = "settings"
 	KeyMembers   = "members/"
 	KeyHistory   = "history/"
@@ -73,6 +74,7 @@ var keys = []Key{
 	{KeyRestart, RequestKey, func(v *View) Slot { return &v.Restart }},
 	{KeySchedule, RequestKey, func(v *View) Slot { return &v.Schedule }},
 	{KeyPast, PlainKey, func(v *View) Slot { return &v.Past }},
+	{KeyProcedure, RequestKey, func(v *View) Slot { return &v.Procedure }},
 	{KeySettings, RequestKey, func(v *View) Slot { return &v.Settings }},
 	{KeyMembers, PlainKey, nil},
 	{KeyHistory, PlainKey, nil},
@@ -105,3 +107,14 @@ func KeyBallot(name string) string { return KeyBallots + name }
 // KeyOfHistory returns the key of an epoch's history record. The number is padded, so that keys
 // sort by epoch.
 func KeyOfHistory(e Epoch) string { return fmt.Sprintf("%s%020d", KeyHistory, e) }
+
+// PatroniPrefix returns where Patroni keeps the keys of the cluster, or "" if pgvigil did not get
+// its configuration from Patroni. pgvigil import patroni puts the records of pgvigil into the
+// namespace "pgvigil" below Patroni's namespace.
+func PatroniPrefix(namespace, cluster string) string {
+	above, below := strings.CutSuffix(namespace, "/pgvigil")
+	if !below || above == "" {
+		return ""
+	}
+	return above + "/" + cluster + "/"
+}

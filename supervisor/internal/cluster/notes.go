@@ -2,6 +2,26 @@
 
 package cluster
 
+import "cmp"
+
+// Notes are the facts in a member's record that are only shown or passed on. No decision depends on
+// them, so they are collected outside the core. The fields are those of Member.
+type Notes struct {
+	Warnings []string
+	// Advice is the message of the member if the core has none.
+	Advice   string
+	Notified []Notified
+	Settings MemberSettings
+	Routers  []RouterReport
+}
+
+// AddTo returns a member's record with the notes.
+func (n Notes) AddTo(m Member) Member {
+	m.Message = cmp.Or(m.Message, n.Advice)
+	m.Warnings, m.Notified, m.Settings, m.Routers = n.Warnings, n.Notified, n.Settings, n.Routers
+	return m
+}
+
 // Notified says which events one receiver of notifications knows about.
 type Notified struct {
 	// Receiver is the name of the receiver, such as "webhook".

@@ -44,9 +44,9 @@ const (
 // A restart may be about several members, so it has a record of its own: RollingRestart.
 func OperationKinds() []OperationKind { return []OperationKind{Switchover, Failover, Reinit} }
 
-// isHandover reports whether an operation of this kind replaces the leader. Every other operation
+// IsHandover reports whether an operation of this kind replaces the leader. Every other operation
 // is about the member that Operation.To names.
-func (k OperationKind) isHandover() bool { return k == Switchover || k == Failover }
+func (k OperationKind) IsHandover() bool { return k == Switchover || k == Failover }
 
 // OperationState is how far an operation is.
 type OperationState string
@@ -68,9 +68,11 @@ func (o Operation) String() string {
 	switch {
 	case o.IsInPlace():
 		return string(Restart) + " of " + o.To
+	case o.From == "" && o.To == "":
+		return text
 	case o.Kind == Reinit && o.From != "":
 		return text + " of " + o.To + " from " + o.From
-	case !o.Kind.isHandover():
+	case !o.Kind.IsHandover():
 		return text + " of " + o.To
 	}
 	if o.From != "" {
@@ -99,25 +101,6 @@ func (r Reinits) Of(name string) Operation {
 	}
 	return r.Operations[i]
 }
-
-// PendingReinits returns the reinits that have not ended. A supervisor of an earlier version writes
-// a reinit into the record for handovers.
-func (v *View) PendingReinits() []Operation {
-	var pending []Operation
-	add := func(op Operation) {
-		if op.Kind == Reinit && op.State == Pending {
-			pending = append(pending, op)
-		}
-	}
-	for _, op := range v.Reinits.Value.Operations {
-		add(op)
-	}
-	add(v.Operation.Value)
-	return pending
-}
-
-// PendingReinit returns the pending reinit of a member. It is zero if none is pending.
-func (v *View) PendingReinit(name string) Operation { return Reinits{v.PendingReinits()}.Of(name) }
 
 // RollingRestart is the last restart of PostgreSQL on one or more members. Key "restart".
 type RollingRestart struct {
@@ -199,37 +182,6 @@ func (s Schedule) Waiting() []ScheduledOperation {
 	})
 }
 
-// Find returns the waiting operation with an ID. It is zero if there is none.
-func (s Schedule) Find(id string) ScheduledOperation {
-	for _, x := range s.Waiting() {
-		if x.ID == id {
-			return x
-		}
-	}
-	return ScheduledOperation{}
-}
-
-// Without returns the schedule without an operation.
-func (s Schedule) Without(id string) Schedule {
-	hasID := func(x ScheduledOperation) bool { return x.ID == id }
-	return Schedule{slices.DeleteFunc(slices.Clone(s.Operations), hasID)}
-}
-
-// With returns the schedule with a new or changed operation at the end. It forgets the oldest
-// operations that were missed or cancelled.
-func (s Schedule) With(x ScheduledOperation) Schedule {
-	out := s.Without(x.ID)
-	out.Operations = append(out.Operations, x)
-	for len(out.Operations)-len(out.Waiting()) > endedInSchedule {
-		i := slices.IndexFunc(out.Operations, func(x ScheduledOperation) bool { return x.State != Scheduled })
-		out.Operations = slices.Delete(out.Operations, i, i+1)
-	}
-	return out
-}
-
-// endedInSchedule is how many missed and cancelled operations stay in the schedule.
-const endedInSchedule = 10
-
 // PastOperations contains the last operations that newer ones have replaced, the oldest first. Key
 // "past".
 type PastOperations struct {
@@ -248,4 +200,30 @@ func (p PastOperation) String() string {
 		return string(Restart) + " of " + strings.Join(p.Members, ", ")
 	}
 	return p.Operation.String()
+}
+
+// Procedure is the last operation that consists of stored steps. Key "procedure".
+type Procedure struct {
+	Operation
+	Steps []Step `json:"steps"`
+	// Done counts the steps that are done. StepBegun says that the next one was requested.
+	Done      uint8 `json:"done"`
+	StepBegun bool  `json:"step_begun,omitempty"`
+}
+
+// Step is a question that a person must confirm, or else an operation.
+type Step struct {
+	Question string         `json:"question,omitempty"`
+	Kind     OperationKind  `json:"kind,omitempty"`
+	From     string         `json:"from,omitempty"`
+	To       string         `json:"to,omitempty"`
+	Restart  RestartRequest `json:"restart,omitzero"`
+}
+
+// Question returns the question for whose answer the procedure waits, or nothing.
+func (p Procedure) Question() string {
+	if p.State != Pending || int(p.Done) >= len(p.Steps) {
+		return ""
+	}
+	return p.Steps[p.Done].Question
 }

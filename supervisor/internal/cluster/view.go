@@ -37,6 +37,7 @@ type View struct {
 	Reinits   Versioned[Reinits]
 	Restart   Versioned[RollingRestart]
 	Schedule  Versioned[Schedule]
+	Procedure Versioned[Procedure]
 	Past      Versioned[PastOperations]
 	Settings  Versioned[ClusterSettings]
 	// Members and Ballots are sorted by name, and History is sorted by epoch.

@@ -26,9 +26,6 @@ func IsIdle(s State, o Observation) bool {
 	if !s.Claim.Done || leaderless || v.Operation.Value.State == cluster.Pending {
 		return false
 	}
-	if v.Restart.Value.State == cluster.Pending {
-		return false
-	}
 	if v.Revision < s.LastCommit || pg.At < s.LastJobEnd {
 		return false
 	}
@@ -74,39 +71,6 @@ func (s State) inStep() bool {
 		return false
 	}
 	return syncSetOf(s.Cohort, s.Hold.Record.Holder).String() == s.SyncRequested.String()
-}
-
-// QuietView reports whether two views of the DCS differ only in counters, positions, and renewals
-// by this member itself. A renewal by another leader is not quiet, because the lease of the other
-// leader counts from the instant at which this member sees the renewal.
-func QuietView(before, after *cluster.View, self string) bool {
-	return before.Era == after.Era && before.Patroni == after.Patroni && before.Identity == after.Identity && before.Config == after.Config &&
-		before.Epoch == after.Epoch && before.Cohort.Rev == after.Cohort.Rev && before.Operation == after.Operation &&
-		before.Reinits.Rev == after.Reinits.Rev && before.Restart.Rev == after.Restart.Rev &&
-		before.Schedule.Rev == after.Schedule.Rev && before.Past.Rev == after.Past.Rev &&
-		before.Settings.Rev == after.Settings.Rev &&
-		quietLeader(before.Leader, after.Leader, self) &&
-		slices.EqualFunc(before.Members, after.Members, quietMember) &&
-		slices.Equal(before.Ballots, after.Ballots) && slices.Equal(before.History, after.History)
-}
-
-func quietLeader(before, after cluster.Versioned[cluster.Leader], self string) bool {
-	if before.Rev == after.Rev {
-		return true
-	}
-	if !before.Exists() || !after.Exists() {
-		return false
-	}
-	a, b := before.Value, after.Value
-	a.Renewal, a.SentAt, a.LSN = b.Renewal, b.SentAt, b.LSN
-	return a == b && a.Holder == self
-}
-
-func quietMember(before, after cluster.Versioned[cluster.Member]) bool {
-	if before.Rev == after.Rev {
-		return true
-	}
-	return before.Exists() && after.Exists() && sameMember(before.Value, after.Value)
 }
 
 // QuietPostgres reports whether two reports about a running PostgreSQL differ only in positions.

@@ -50,7 +50,7 @@ func change(t *testing.T, f reflect.Value) {
 	}
 }
 
-// Ensure sameMember ignores only the counter of writes and the positions.
+// Ensure SameMember ignores only the counter of writes and the positions.
 func TestSameMember(t *testing.T) {
 	m := cluster.Member{
 		Name:           "node1",
@@ -60,18 +60,18 @@ func TestSameMember(t *testing.T) {
 		PendingRestart: []string{"a"},
 		Tags:           map[string]string{"a": "b"},
 	}
-	if !sameMember(m, m) {
+	if !cluster.SameMember(m, m) {
 		t.Error("differs from itself")
 	}
 	moving := []string{"Beat", "LSN", "Replayed"}
 	eachChange(t, m, func(field string, changed cluster.Member) {
-		if same, want := sameMember(m, changed), slices.Contains(moving, field); same != want {
+		if same, want := cluster.SameMember(m, changed), slices.Contains(moving, field); same != want {
 			t.Errorf("%s changed: same is %t", field, same)
 		}
 	})
 	m.ElectionEpoch = 3
 	eachChange(t, m, func(field string, changed cluster.Member) {
-		if same, want := sameMember(m, changed), field == "Beat"; same != want {
+		if same, want := cluster.SameMember(m, changed), field == "Beat"; same != want {
 			t.Errorf("%s changed in a race: same is %t", field, same)
 		}
 	})
@@ -117,7 +117,7 @@ func TestQuietView(t *testing.T) {
 		Members: []cluster.Versioned[cluster.Member]{{Rev: 6, Value: cluster.Member{Name: "node2"}}},
 	}
 	eachChange(t, v, func(field string, changed cluster.View) {
-		if quiet, want := QuietView(&v, &changed, "node1"), slices.Contains([]string{"Revision", "AskedAt", "SeenAt"}, field); quiet != want {
+		if quiet, want := cluster.QuietView(&v, &changed, "node1"), slices.Contains([]string{"Revision", "AskedAt", "SeenAt"}, field); quiet != want {
 			t.Errorf("%s changed: quiet is %t", field, quiet)
 		}
 	})
@@ -125,20 +125,20 @@ func TestQuietView(t *testing.T) {
 	eachChange(t, v.Leader.Value, func(field string, changed cluster.Leader) {
 		after := v
 		after.Leader = cluster.Versioned[cluster.Leader]{Rev: 8, Value: changed}
-		if quiet, want := QuietView(&v, &after, "node1"), slices.Contains(moving, field); quiet != want {
+		if quiet, want := cluster.QuietView(&v, &after, "node1"), slices.Contains(moving, field); quiet != want {
 			t.Errorf("%s of the own leader record changed: quiet is %t", field, quiet)
 		}
-		if QuietView(&v, &after, "node2") {
+		if cluster.QuietView(&v, &after, "node2") {
 			t.Errorf("%s of the leader record of another changed: quiet", field)
 		}
 	})
 	beat := v
 	beat.Members = []cluster.Versioned[cluster.Member]{{Rev: 8, Value: cluster.Member{Name: "node2", Beat: 1}}}
-	if !QuietView(&v, &beat, "node1") {
+	if !cluster.QuietView(&v, &beat, "node1") {
 		t.Error("a beat is news")
 	}
 	beat.Members[0].Value.Status = cluster.StatusCrashed
-	if QuietView(&v, &beat, "node1") {
+	if cluster.QuietView(&v, &beat, "node1") {
 		t.Error("a crash is quiet")
 	}
 }

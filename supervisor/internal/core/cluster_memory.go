@@ -9,11 +9,6 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
-func sameMemory(a, b cluster.Memory) bool {
-	return a.Epoch == b.Epoch && a.Timeline == b.Timeline && a.SystemID == b.SystemID &&
-		a.Paused == b.Paused && a.Voted == b.Voted && slices.Equal(a.Members, b.Members)
-}
-
 // lastEpoch returns the greatest epoch that this member remembers.
 func (s State) lastEpoch() cluster.Epoch {
 	return max(s.Memory.Epoch, s.WalEpoch, s.Voted, s.Hold.Epoch)

@@ -107,13 +107,13 @@ func (f *facts) cohortKnown() bool {
 
 // wantedCohort returns the cohort that this leader should have: the leader and as many fit standbys
 // as the configuration asks for. If fewer than min_sync are fit, the cohort stays as it is, and
-// commits wait. While the cluster is being dismantled, no commit waits for a standby.
+// commits wait. With Intent.Standalone, no commit waits for a standby.
 func (f *facts) wantedCohort() cluster.Cohort {
 	now := f.ownCohort()
 	if !f.p.Quorum {
 		return cluster.Cohort{Epoch: now.Epoch, Members: []string{}, Candidates: f.wantedCandidates()}
 	}
-	if f.view.Config.Value.Dismantling {
+	if f.s.Intent.Standalone {
 		return f.cohortOfOne()
 	}
 	fit := f.preferredSyncStandbys()

@@ -101,7 +101,7 @@ var (
 	// endedByPgvigil is false if the answer is not known. An administrator may have stopped
 	// PostgreSQL then. It is only used in a paused cluster.
 	endedByPgvigil = &condition{"pgvigil itself ended PostgreSQL", func(f *facts) bool {
-		return f.s.EndedInPause || f.pg.SettingsTooLow || f.isRestarting()
+		return f.s.EndedInPause || f.pg.SettingsTooLow || f.s.Intent.KeepRunning
 	}}
 	// staysDown is for a cluster whose records the DCS has lost.
 	staysDown = &condition{"somebody stopped PostgreSQL in a pause", func(f *facts) bool {
@@ -204,7 +204,7 @@ var (
 	needsRewind   = &condition{"data must be rewound", (*facts).rewindDue}
 	cloneDue      = &condition{"data must be cloned", (*facts).cloneDue}
 	mayReplace    = &condition{"data may be replaced", func(f *facts) bool { return f.p.Reclone }}
-	copyRequested = &condition{"operator asked for a new clone", func(f *facts) bool { return f.reinit.ID != "" && !f.s.Recloned }}
+	copyRequested = &condition{"operator asked for a new clone", func(f *facts) bool { return f.ownCopy().ID != "" && !f.s.Recloned }}
 
 	// Health checks of load balancers. These are false while the answer is not known.
 	reachedByFew        = &condition{"most members cannot reach the REST interface here", (*facts).reachedByFew}

@@ -8,24 +8,29 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 )
 
+// Decide is Situation.Decide after an observation, for a member of which no operation wants anything.
+func Decide(s State, o Observation, p Policy) (State, Plan, Reason) {
+	return Observe(s, o, p).Decide(Intent{})
+}
+
 // Decide returns what to remember, what to do now, and why. It gives an answer for every input, and
 // always the same answer for the same input. The caller stores the durable part of the state before
-// it executes the plan.
-func Decide(s State, o Observation, p Policy) (State, Plan, Reason) {
-	s = updateState(s, o, p)
-	f := gatherFacts(s, o, p)
+// it executes the plan. From now on, the situation includes the intent.
+func (x Situation) Decide(in Intent) (State, Plan, Reason) {
+	f := x.f
+	f.s = f.s.withIntent(in, f.p.Self.Name)
 	sec, r := matchRule(rules, f)
 	plan := r.then(f)
-	if s.Claim.Done {
-		plan = append(plan, f.closeOperation(plan, r.why)...)
+	if f.s.Claim.Done {
+		plan = append(plan, f.giveUpHandover(plan, r.why)...)
 		plan = append(plan, f.reportAndRoute(plan)...)
 		plan = append(plan, f.answerWithPromise()...)
 	}
-	return s.recordIntent(plan, r, f), plan, explainRule(sec, r, f)
+	return f.s.recordPlan(plan, r, f), plan, explainRule(sec, r, f)
 }
 
-// recordIntent records what the plan is about to change, before the plan is executed.
-func (s State) recordIntent(plan Plan, r rule, f *facts) State {
+// recordPlan records what the plan is about to change, before the plan is executed.
+func (s State) recordPlan(plan Plan, r rule, f *facts) State {
 	for _, a := range plan {
 		if a.Routes != nil {
 			s.Routed, s.RoutedAt = a.Routes, f.o.Now

@@ -18,9 +18,8 @@ type facts struct {
 	view   cluster.View   // zero before the first read
 	pg     Postgres       // zero before the first report
 	leader cluster.Leader // copied from view
-	// op is the pending handover, and reinit is the pending reinit of this member. They are zero if
-	// none is pending.
-	op, reinit cluster.Operation
+	// op is the pending handover. It is zero if none is pending.
+	op cluster.Operation
 }
 
 // gatherFacts returns the facts. The function is short so that the compiler inlines it. Then a
@@ -40,7 +39,6 @@ func (f *facts) readObservation() {
 		if op := f.view.Operation.Value; op.State == cluster.Pending && op.Kind != cluster.Reinit {
 			f.op = op
 		}
-		f.reinit = f.view.PendingReinit(f.p.Self.Name)
 	}
 	if f.o.Postgres != nil {
 		f.pg = *f.o.Postgres

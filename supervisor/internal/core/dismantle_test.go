@@ -9,6 +9,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // tellStory performs commands of a transcript, separated by semicolons.
@@ -36,7 +37,7 @@ func (w *world) depart() (left []string) {
 		}
 		if n.o.Stopping && n.rule == "Q-080" {
 			n.frozen = true
-			for _, write := range RemoveMember(w.view(), n.name).Writes {
+			for _, write := range cluster.RemoveMember(w.view(), n.name).Writes {
 				w.dcs.rev++
 				if delete(w.dcs.keys, write.Key); write.Record != nil {
 					w.dcs.apply([]cluster.Write{write})
@@ -64,7 +65,7 @@ func TestDismantle(t *testing.T) {
 			w.tellStory(t, c.before)
 			a := w.node("a")
 			w.tellStory(t, "restart a; run 0.1") // the leader itself knows at once that it leads
-			commit, refusal := BeginDismantling(a.state, a.o, a.policy)
+			commit, refusal := operation.Plan(a.situation(), operation.Request{Kind: operation.Dismantle})
 			if refusal != nil {
 				t.Fatal(refusal)
 			}
@@ -108,7 +109,7 @@ func TestBeginDismantling(t *testing.T) {
 		w := newWorld("a", "b", "c")
 		w.tellStory(t, story)
 		b := w.node("b")
-		_, refusal := BeginDismantling(b.state, b.o, b.policy)
+		_, refusal := operation.Plan(b.situation(), operation.Request{Kind: operation.Dismantle})
 		if refusal == nil || !strings.Contains(refusal.Reason, want) {
 			t.Errorf("%s: refused with %v, want %q", story, refusal, want)
 		}

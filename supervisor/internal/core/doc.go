@@ -52,7 +52,8 @@
 //
 // # Where to look
 //
-//	dcs_records.go observation.go state.go policy.go action.go   the values
+//	observation.go state.go policy.go action.go                  the values
+//	intent.go situation.go                                       what operations may want and ask
 //	update_state.go update_cohort_state.go                       what an observation proves
 //	claim.go                                                     whether another supervisor uses this name
 //	decision_input.go condition.go negation.go                   the named conditions
@@ -62,9 +63,8 @@
 //	progress.go                                                  time limits that progress extends
 //	fork.go                                                      WAL that the leader does not have
 //	quorum_election.go cohort.go failure_detector.go heartbeat.go   quorum durability
-//	switchover.go operations.go reinits.go poolers.go            what operators ask for
-//	restart.go schedule.go past_operations.go                    more of the same
-//	forget_member.go dismantle.go                                members that leave
+//	switchover.go handover_record.go poolers.go                  handovers
+//	departure.go                                                 members that leave
 //	failsafe.go                                  a leader without the DCS
 //	disk_stall.go                                a leader whose disk hangs
 //	selftest.go defect.go defective_leader.go                    members that cannot serve

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // Ensure a member can be forgotten when it is gone, but not while the cluster still needs it.
@@ -30,7 +30,7 @@ func TestForgetMember(t *testing.T) {
 				}
 			}
 			n := w.node("a")
-			commit, refusal := ForgetMember(n.state, n.o, n.policy, c.member)
+			commit, refusal := operation.Plan(n.situation(), operation.Request{Kind: operation.Forget, To: c.member})
 			if c.refused != "" {
 				if refusal == nil || !strings.Contains(refusal.Reason, c.refused) {
 					t.Errorf("refused with %v, want %q", refusal, c.refused)

@@ -3,7 +3,6 @@
 package core
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -201,7 +200,7 @@ func (f *facts) publishMember() Plan {
 	}
 	cur := f.view.Member(f.p.Self.Name)
 	own := f.memberRecord()
-	if cur.Exists() && sameMember(cur.Value, own) && f.o.Now.Sub(f.ownRecordSince()) < f.p.MemberRecordInterval() {
+	if cur.Exists() && cluster.SameMember(cur.Value, own) && f.o.Now.Sub(f.ownRecordSince()) < f.p.MemberRecordInterval() {
 		return nil
 	}
 	own.Beat = cur.Value.Beat
@@ -236,7 +235,7 @@ func (f *facts) memberRecord() cluster.Member {
 	m := cluster.Member{
 		Name: self.Name, Instance: self.Instance, Token: self.Token, API: self.API, Host: self.Host, Port: self.Port,
 		Version: self.Version, NoFailover: self.NoFailover, Priority: self.Priority,
-		Tags: self.Tags, Warnings: self.Warnings, Notified: self.Notified, Settings: self.Settings,
+		Tags:    self.Tags,
 		Message: f.statusMessage(),
 		Status:  pg.Status, Role: pg.Role, SystemID: pg.SystemID, ServerVersion: pg.ServerVersion,
 		Timeline: pg.Timeline, LSN: pg.LSN, Replayed: pg.Replayed, WalEpoch: f.s.WalEpoch,
@@ -265,19 +264,19 @@ func (f *facts) memberRecord() cluster.Member {
 	m.Closed, m.Stalled, m.CannotFence = pg.Closed, pg.Stalled, self.CannotFence
 	m.Detached, m.MayLackWAL, m.MustReach = f.hasVoted(), f.s.MayLackWAL, f.s.MustReach
 	m.Witness, m.OnlyCopy = pg.LSN != 0 && f.isWitness(), f.mayHoldOnlyCopy()
-	m.Pools, m.Routers = f.o.Poolers.Any, self.Routers
+	m.Pools = f.o.Poolers.Any
 	if f.s.HeldBack != "" && f.s.HeldBack == f.o.Poolers.Held {
 		m.Held, m.Stuck = f.o.Poolers.Held, f.o.Poolers.Stuck
 	}
 	m.Memory = f.ownMemory()
 	m.Unreached = UnreachedMembers(f.s, f.o, f.p)
 	m.CannotServe, m.CannotConnect, m.TestedFor = f.ownDefect(), f.failedConnections(), f.testedFor()
-	return m
+	return f.o.Notes.AddTo(m)
 }
 
 // statusMessage returns the most important message for an administrator. The first of these that
-// exists counts: commits that only this member may have, a message of PostgreSQL, what to do about Patroni, the last failure that is being
-// retried, a missing deadman, and advice that is not urgent.
+// exists counts: commits that only this member may have, a message of PostgreSQL, what to do about
+// Patroni, the last failure that is being retried, and a missing deadman.
 func (f *facts) statusMessage() string {
 	if f.mayHoldOnlyCopy() {
 		return "the data here may have acknowledged commits that the leader lacks, because a former primary lost WAL; " +
@@ -317,7 +316,7 @@ func (f *facts) statusMessage() string {
 	if f.pg.Status == cluster.StatusRunning && !f.pg.Launched && !f.o.Deadman.Present {
 		return "PostgreSQL was adopted and has no deadman until PostgreSQL is restarted (pgvigil restart --all)"
 	}
-	return f.pg.Advice
+	return ""
 }
 
 // failureIsOver reports whether an earlier failure does not matter any more, because PostgreSQL
@@ -325,7 +324,7 @@ func (f *facts) statusMessage() string {
 // asks for that stop.
 func (f *facts) failureIsOver(r Retry) bool {
 	arrived := f.isOpenLeader() || f.streamsFromLeader() && f.pg.Timeline >= f.view.Epoch.Value.Timeline
-	return arrived && !f.stillMatters(r.Kind) && f.reinit.ID == ""
+	return arrived && !f.stillMatters(r.Kind) && f.ownCopy().ID == ""
 }
 
 // stillMatters reports whether the failure of an action matters although PostgreSQL leads or
@@ -341,28 +340,6 @@ func (f *facts) stillMatters(failed ActionKind) bool {
 		return stopping && !pgStandby.holds(f)
 	}
 	return false
-}
-
-// sameMember reports whether two member records are the same. It ignores the counter of writes, and
-// outside an election also positions in the WAL.
-func sameMember(a, b cluster.Member) bool {
-	a.Beat, b.Beat = 0, 0
-	if a.ElectionEpoch == 0 && b.ElectionEpoch == 0 {
-		a.LSN, b.LSN, a.Replayed, b.Replayed = 0, 0, 0, 0
-	}
-	return a.Name == b.Name && a.Instance == b.Instance && a.Token == b.Token && a.API == b.API && a.Host == b.Host &&
-		a.Port == b.Port && a.Version == b.Version && a.Status == b.Status && a.Role == b.Role &&
-		a.Message == b.Message && a.SystemID == b.SystemID && a.ServerVersion == b.ServerVersion &&
-		a.Timeline == b.Timeline && a.LSN == b.LSN && a.Replayed == b.Replayed && a.WalEpoch == b.WalEpoch &&
-		a.Streaming == b.Streaming && a.Upstream == b.Upstream && a.Checkpointed == b.Checkpointed &&
-		slices.Equal(a.PendingRestart, b.PendingRestart) && a.Postmaster == b.Postmaster && a.Job == b.Job && a.NoFailover == b.NoFailover &&
-		a.Priority == b.Priority && maps.Equal(a.Tags, b.Tags) && a.Closed == b.Closed && a.Stalled == b.Stalled &&
-		slices.Equal(a.Warnings, b.Warnings) && slices.Equal(a.Unreached, b.Unreached) && a.Detached == b.Detached &&
-		a.MayLackWAL == b.MayLackWAL && a.MustReach == b.MustReach && a.ElectionEpoch == b.ElectionEpoch &&
-		a.Witness == b.Witness && a.OnlyCopy == b.OnlyCopy && a.CannotServe == b.CannotServe && a.CannotFence == b.CannotFence &&
-		slices.Equal(a.CannotConnect, b.CannotConnect) && a.TestedFor == b.TestedFor &&
-		a.Pools == b.Pools && a.Held == b.Held && a.Stuck == b.Stuck && sameMemory(a.Memory, b.Memory) &&
-		slices.Equal(a.Notified, b.Notified) && sameSettings(a.Settings, b.Settings) && slices.Equal(a.Routers, b.Routers)
 }
 
 // routeEvery is the interval at which unchanged routes are sent to the routers again.

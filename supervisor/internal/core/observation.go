@@ -7,8 +7,7 @@ import "github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 // Observation is everything that the supervisor knows at one tick.
 type Observation struct {
 	// Now is the time of the tick. Wall is the wall clock in Unix nanoseconds. It is written into
-	// records for people, and it says when scheduled operations begin. No other decision depends on
-	// it.
+	// records for people. No decision of the core depends on it.
 	Now  cluster.Instant
 	Wall int64
 	// View is the last consistent view of the DCS; nil before the first read.
@@ -41,6 +40,8 @@ type Observation struct {
 	WatchdogPending bool
 	// Unstored says that the supervisor could not store the state of the last tick.
 	Unstored bool
+	// Notes go into the member record unread.
+	Notes cluster.Notes
 	// Stopping says that the supervisor was asked to stop PostgreSQL and end.
 	Stopping bool
 }

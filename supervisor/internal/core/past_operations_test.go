@@ -3,14 +3,28 @@
 package core_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // Ensure the results of replaced operations stay in the DCS, each once.
 func TestPastOperations(t *testing.T) {
-	w := tellWorld(t, "born; run 1; switchover b; run 5; restart-postgres a; run 5; reinit a; run 5; switchover c; run 5; switchover a; run 5",
-		"a", "b", "c")
+	w := tellWorld(t, "born; run 1", "a", "b", "c")
+	for _, r := range []operation.Request{
+		{Kind: cluster.Switchover, To: "b"},
+		{Kind: cluster.Restart, Restart: cluster.RestartRequest{Members: []string{"a"}}},
+		{Kind: cluster.Reinit, To: "a"},
+		{Kind: cluster.Switchover, To: "c"},
+		{Kind: cluster.Restart, Restart: cluster.RestartRequest{Members: []string{"c"}}},
+	} {
+		r.ID = fmt.Sprint(w.now)
+		expectRefusal(t, w.send(r), "")
+		w.tellStory(t, "run 5")
+	}
 	var got []string
 	for _, p := range w.view().Past.Value.Operations {
 		got = append(got, p.String()+" "+string(p.State))

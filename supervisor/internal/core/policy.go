@@ -52,14 +52,6 @@ type Self struct {
 	Tags                  map[string]string
 	// CannotFence is copied to Member.CannotFence.
 	CannotFence bool
-	// Warnings are sentences about this host for operators. No decision depends on them.
-	Warnings []string
-	// Notified and Settings are copied to the fields of Member with these names. No decision depends
-	// on them.
-	Notified []cluster.Notified
-	Settings cluster.MemberSettings
-	// Routers is copied to Member.Routers.
-	Routers []cluster.RouterReport
 }
 
 // The following times are derived from the configuration. Safety and liveness depend on these

@@ -75,11 +75,6 @@ func genView(t *rapid.T) *cluster.View {
 			State: pick(t, "opstate", cluster.Pending, cluster.Done),
 		}, Rev: 3}
 	}
-	if rapid.Bool().Draw(t, "reinit?") {
-		v.Reinits = cluster.Versioned[cluster.Reinits]{Value: cluster.Reinits{Operations: []cluster.Operation{{
-			ID: "2", Kind: cluster.Reinit, To: pick(t, "copied", names...), State: pick(t, "copystate", cluster.Pending, cluster.Done),
-		}}}, Rev: 4}
-	}
 	genQuorum(t, v)
 	v.Config.Value.Paused = rapid.Bool().Draw(t, "paused")
 	for _, n := range names {
@@ -229,6 +224,19 @@ func genPolicy() Policy {
 	}
 }
 
+// genIntent draws any combination of wishes, also those that no operation would have.
+func genIntent(t *rapid.T) (in Intent) {
+	rarely := func(label string) bool { return rapid.IntRange(0, 3).Draw(t, label) == 3 }
+	in.KeepRunning, in.Standalone, in.Leave = rarely("keep running"), rarely("standalone"), rarely("leave")
+	if rarely("restart") {
+		in.Restart = Restart{ID: "restart", InPlace: rarely("in place"), Force: rarely("force")}
+	}
+	if rarely("copy") {
+		in.Copies = []Copy{{ID: "copy", Member: pick(t, "copied", names...), From: pick(t, "source", "", "b", "nobody")}}
+	}
+	return in
+}
+
 // print formats everything that a decision consists of, including the values behind pointers.
 func print(s State, p Plan, r Reason) string {
 	text := fmt.Sprintf("%+v\n%+v\n", s, r)
@@ -244,9 +252,9 @@ func print(s State, p Plan, r Reason) string {
 // Ensure Decide is a pure function: the same input always gives the same output.
 func TestDeterminism(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, o, p := genState(t), genObservation(t), genPolicy()
-		s1, plan1, r1 := Decide(s, o, p)
-		s2, plan2, r2 := Decide(s, o, p)
+		s, o, p, in := genState(t), genObservation(t), genPolicy(), genIntent(t)
+		s1, plan1, r1 := Observe(s, o, p).Decide(in)
+		s2, plan2, r2 := Observe(s, o, p).Decide(in)
 		s1.Routed, s2.Routed = nil, nil // a pointer; its value is printed below
 		if a, b := print(s1, plan1, r1), print(s2, plan2, r2); a != b {
 			t.Fatalf("differs:\n%s\n%s", a, b)
@@ -258,8 +266,8 @@ func TestDeterminism(t *testing.T) {
 // actions.
 func TestOrderDoesNotMatter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, o, p := genState(t), genObservation(t), genPolicy()
-		_, plan1, r1 := Decide(s, o, p)
+		s, o, p, in := genState(t), genObservation(t), genPolicy(), genIntent(t)
+		_, plan1, r1 := Observe(s, o, p).Decide(in)
 		if o.View == nil || o.Postgres == nil {
 			return
 		}
@@ -272,7 +280,7 @@ func TestOrderDoesNotMatter(t *testing.T) {
 		mixer.Shuffle(len(v.Members), func(i, j int) { v.Members[i], v.Members[j] = v.Members[j], v.Members[i] })
 		mixer.Shuffle(len(pg.Senders), func(i, j int) { pg.Senders[i], pg.Senders[j] = pg.Senders[j], pg.Senders[i] })
 		o.View, o.Postgres = &v, &pg
-		_, plan2, r2 := Decide(s, o, p)
+		_, plan2, r2 := Observe(s, o, p).Decide(in)
 		if r1.Rule != r2.Rule || !slices.Equal(plan1.Kinds(), plan2.Kinds()) {
 			t.Fatalf("%s %v, permuted %s %v", r1.Rule, plan1.Kinds(), r2.Rule, plan2.Kinds())
 		}
@@ -287,8 +295,8 @@ func TestOrderDoesNotMatter(t *testing.T) {
 //   - It contains at most one PostgreSQL call.
 func TestSafetyOfEveryPlan(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, o, p := genState(t), genObservation(t), genPolicy()
-		next, plan, r := Decide(s, o, p)
+		s, o, p, in := genState(t), genObservation(t), genPolicy(), genIntent(t)
+		next, plan, r := Observe(s, o, p).Decide(in)
 		calls := 0
 		for _, a := range plan {
 			if slices.Contains(PostgresActions(), a.Kind) {
@@ -349,10 +357,10 @@ func checkDemotion(t *rapid.T, a Action, o Observation, p Policy, r Reason) {
 // every action is the same.
 func TestWallClockDecidesNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, o, p := genState(t), genObservation(t), genPolicy()
-		s1, plan1, r1 := Decide(s, o, p)
+		s, o, p, in := genState(t), genObservation(t), genPolicy(), genIntent(t)
+		s1, plan1, r1 := Observe(s, o, p).Decide(in)
 		o.Wall += int64(pick(t, "step", -3600*cluster.Second, 3600*cluster.Second))
-		s2, plan2, r2 := Decide(s, o, p)
+		s2, plan2, r2 := Observe(s, o, p).Decide(in)
 		s1.Routed, s2.Routed = nil, nil
 		if fmt.Sprint(s1) != fmt.Sprint(s2) || fmt.Sprint(r1) != fmt.Sprint(r2) ||
 			!slices.Equal(plan1.Kinds(), plan2.Kinds()) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // request asks the supervisor of the first node for an operation. It returns the refusal, which is
@@ -17,11 +18,9 @@ func (w *world) request(kind cluster.OperationKind, to string) string {
 }
 
 func (w *world) submit(op cluster.Operation) string {
-	n := w.nodes[0]
-	if refusal := ValidateOperation(n.state, n.o, n.policy, op); refusal != nil {
-		return refusal.Reason
+	if refusal := w.send(operation.Request{ID: op.ID, Kind: op.Kind, From: op.From, To: op.To}); refusal != "" {
+		return refusal
 	}
-	w.ask(op)
 	w.run(2*step, nil)
 	return ""
 }
@@ -67,10 +66,10 @@ func TestReinitsAtTheSameTime(t *testing.T) {
 	if w.run(cluster.Second, led); !led() {
 		t.Fatalf("%q leads, want d", w.primary())
 	}
-	if len(w.view().PendingReinits()) != 2 {
+	if len(operation.Pending(w.view())) != 2 {
 		t.Error("the switchover waited for a reinit, or ended a reinit")
 	}
-	w.run(20*cluster.Second, func() bool { return len(w.view().PendingReinits()) == 0 })
+	w.run(20*cluster.Second, func() bool { return len(operation.Pending(w.view())) == 0 })
 	for _, name := range []string{"b", "c"} {
 		if op := w.view().Reinits.Value.Of(name); op.State != cluster.Done {
 			t.Errorf("%s: %s %s", op, op.State, op.Result)
@@ -108,17 +107,14 @@ func TestReinitKeepsMinSync(t *testing.T) {
 // Ensure each reinit can be cancelled, and the others go on.
 func TestCancelReinit(t *testing.T) {
 	w := tellWorld(t, "born; refuse b; refuse c; reinit b; reinit c; run 1", "a", "b", "c", "d")
-	_, refusal := CancelOperation(w.view(), "", "")
-	if want := "2 reinits are pending: name the member, as in pgvigil cancel b"; refusal == nil || refusal.Reason != want {
-		t.Errorf("refused with %v, want %q", refusal, want)
-	}
+	expectRefusal(t, w.cancel(""), "2 reinits are pending: name the member, as in pgvigil cancel b")
 	w.cancel("b")
 	w.run(cluster.Second, nil)
 	if b, c := w.view().Reinits.Value.Of("b"), w.view().Reinits.Value.Of("c"); b.Result != "cancelled by an operator" || c.State != cluster.Pending {
 		t.Errorf("%s is %s, %s is %s", b, b.Result, c, c.State)
 	}
 	w.cancel("")
-	if left := w.view().PendingReinits(); len(left) != 0 {
+	if left := operation.Pending(w.view()); len(left) != 0 {
 		t.Errorf("still pending: %v", left)
 	}
 }
@@ -130,7 +126,7 @@ func TestReinitFrom(t *testing.T) {
 	copyTo := func(to, from string) string {
 		return w.submit(cluster.Operation{ID: "from " + from, Kind: cluster.Reinit, From: from, To: to, State: cluster.Pending})
 	}
-	ended := func() bool { return len(w.view().PendingReinits()) == 0 }
+	ended := func() bool { return len(operation.Pending(w.view())) == 0 }
 	expectRefusal(t, copyTo("c", "c"), "c cannot be copied: this member is to be replaced")
 	expectRefusal(t, copyTo("c", "x"), "x cannot be copied: there is no such member")
 	for _, from := range []string{"b", "a"} {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // Ensure the only member of a cluster restarts its PostgreSQL in place, also when settings are to
@@ -69,8 +70,8 @@ func TestCancelScheduledRestart(t *testing.T) {
 	v.Schedule.Value.Operations = []cluster.ScheduledOperation{
 		{Operation: cluster.Operation{ID: "later", Kind: cluster.Restart, State: cluster.Scheduled}},
 	}
-	op, refusal := CancelOperation(v, "later", "anna")
-	if refusal != nil || op.Result != "cancelled by anna" {
+	c, refusal := operation.Plan(Recall(State{}, Observation{View: v}, Policy{}), operation.Request{Kind: operation.Cancel, To: "later", By: "anna"})
+	if op := c.Operation; refusal != nil || op.Result != "cancelled by anna" {
 		t.Errorf("%q, %v", op.Result, refusal)
 	}
 }
@@ -78,9 +79,8 @@ func TestCancelScheduledRestart(t *testing.T) {
 // Ensure a request cannot fill the DCS by naming the same members again and again.
 func TestScheduledRestartNamesMembersOnce(t *testing.T) {
 	n := tellWorld(t, "born; run 1", "a", "b").node("a")
-	x := cluster.ScheduledOperation{Operation: cluster.Operation{ID: "x", Kind: cluster.Restart}, Due: n.o.Wall}
-	x.Restart.Members = []string{"a", "b", "a"}
-	_, refusal := AddToSchedule(n.state, n.o, n.policy, x)
+	r := operation.Request{ID: "x", Kind: cluster.Restart, Restart: cluster.RestartRequest{Members: []string{"a", "b", "a"}}}
+	_, refusal := operation.Plan(n.situation(), r.Between(n.o.Wall, n.o.Wall+1))
 	if refusal == nil || !strings.Contains(refusal.Reason, "more than once") {
 		t.Errorf("%v", refusal)
 	}

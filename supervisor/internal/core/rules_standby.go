@@ -21,7 +21,7 @@ func copyMember(replace bool) func(*facts) Plan {
 // receives missing WAL before it counts as a standby.
 func (f *facts) copySource() *Peer {
 	source := f.requestedSource()
-	if f.reinit.From != "" || f.s.retryOf(ActClone).Failures > 0 {
+	if f.ownCopy().From != "" || f.s.retryOf(ActClone).Failures > 0 {
 		return source
 	}
 	for _, x := range f.view.Members {
@@ -36,7 +36,7 @@ func (f *facts) copySource() *Peer {
 // requestedSource returns the member that an operator wants to be copied to this member. It returns
 // the leader if the operator named no member, or if the named member was forgotten.
 func (f *facts) requestedSource() *Peer {
-	if named := f.view.Member(f.reinit.From); named.Exists() {
+	if named := f.view.Member(f.ownCopy().From); named.Exists() {
 		return f.asSource(named.Value)
 	}
 	return f.leaderAsSource()

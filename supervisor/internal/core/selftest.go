@@ -137,12 +137,6 @@ func (f *facts) objectionTo(name string) string {
 	return ""
 }
 
-// SwitchoverObjection returns why the self-tests speak against a switchover. It is empty if they do
-// not. The next self-tests may withdraw an objection, for example after a network was repaired.
-func SwitchoverObjection(s State, o Observation, p Policy, op cluster.Operation) string {
-	return gatherFacts(s, o, p).switchoverObjection(op)
-}
-
 // switchoverObjection objects to a switchover without a named candidate only if there is an
 // objection to every member that could take over. A failover is the operator's way past objections.
 func (f *facts) switchoverObjection(op cluster.Operation) (why string) {

@@ -64,14 +64,12 @@ type State struct {
 	// SuccessorAwaited is when this member last waited for the successor that the last leader named.
 	SuccessorAwaited cluster.Instant
 	Operation        OperationSeen
-	// Reinits are the pending reinits of all members. Recloned says that the copy that the reinit of
-	// this member asked for is complete. CopiedFrom is the member from which the last copy was made.
-	Reinits    []OperationSeen
+	// Intent is the intent of the last decision. Recloned says that the copy which it wants for this
+	// member is complete. CopiedFrom is the member from which the last copy was made.
+	Intent     Intent
 	Recloned   bool
 	CopiedFrom string
-	// Restart is the pending restart. Its ID also names the member that the restart waits for.
-	Restart   OperationSeen
-	HungSince cluster.Instant
+	HungSince  cluster.Instant
 	// EndedInPause says that this process has ended PostgreSQL while the cluster was paused, for
 	// example for a switchover. PostgreSQL is then started again, even though the cluster is paused.
 	EndedInPause bool
@@ -265,8 +263,7 @@ const (
 	RungClone
 )
 
-// OperationSeen says when this member first saw the pending operation, or last saw progress of this
-// operation.
+// OperationSeen says when this member first saw the pending handover, or last saw its progress.
 type OperationSeen struct {
 	ID string
 	At cluster.Instant

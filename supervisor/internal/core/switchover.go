@@ -55,7 +55,7 @@ func (f *facts) whyNotPromotable(name string) string {
 		return fmt.Sprintf("the supervisor of %s is silent", name)
 	case m.Value.MayLackWAL && hasQuorumDurability(f.o.View):
 		return fmt.Sprintf("%s may lack acknowledged commits", name)
-	case f.view.PendingReinit(name).ID != "":
+	case f.s.Intent.copyOf(name).ID != "":
 		return fmt.Sprintf("%s is being reinitialised: wait for the end, or run pgvigil cancel %s", name, name)
 	case m.Value.NoFailover:
 		return fmt.Sprintf("%s is tagged nofailover", name)

@@ -35,15 +35,12 @@ type Hindrance struct {
 // Unfit is a member and the reason why it cannot take over.
 type Unfit struct{ Name, Why string }
 
-// PreviewSwitchover returns what the leader would do if an operator asked for a switchover. Other
+// Forecast returns what this leader would do about a switchover that the engine has admitted. Other
 // members refuse, because only the leader knows.
-func PreviewSwitchover(s State, o Observation, p Policy, op cluster.Operation) (Forecast, *cluster.Refusal) {
-	if refusal := ValidateOperation(s, o, p, op); refusal != nil {
-		return Forecast{Blocker: refusal.Reason}, nil
-	}
-	f := gatherFacts(s, o, p)
+func (x Situation) Forecast(op cluster.Operation) (Forecast, *cluster.Refusal) {
+	f, p := gatherFacts(x.f.s, x.f.o, x.f.p), x.Policy
 	if !f.holdsLeadership() || f.o.Postgres == nil {
-		return Forecast{}, newRefusal("%s does not lead: ask the leader, %s", p.Self.Name, f.leader.Holder)
+		return Forecast{}, &cluster.Refusal{Reason: p.Self.Name + " does not lead: ask the leader, " + f.leader.Holder}
 	}
 	f.op = op
 	to := f.handoverCandidate()

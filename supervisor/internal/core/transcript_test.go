@@ -14,6 +14,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
@@ -264,15 +265,39 @@ func (w *world) arrange(c []string) (known bool, err error) {
 	return true, nil
 }
 
-// ask writes an operation to the DCS as a supervisor would, or returns why the operation has to
-// wait.
+// ask writes an operation to the DCS unless it has to wait for another one. It makes no other check,
+// as if the cluster had changed since the request was admitted.
 func (w *world) ask(op cluster.Operation) {
-	if _, refused := InTheWay(w.view(), op); refused != nil {
+	v := w.view()
+	if _, refused := operation.Conflict(v, operation.Request{Kind: op.Kind, To: op.To, Force: op.Force}); refused != nil {
 		w.say("refused: %s", refused.Reason)
 		return
 	}
-	_, writes := OperationChange(w.view(), op)
-	w.dcs.apply(writes)
+	write := cluster.Write{Key: cluster.KeyOperation, Record: op}
+	if op.Kind == cluster.Reinit {
+		others := slices.DeleteFunc(slices.Clone(v.Reinits.Value.Operations), func(x cluster.Operation) bool { return x.To == op.To })
+		write = cluster.Write{Key: cluster.KeyReinits, Record: cluster.Reinits{Operations: append(others, op)}}
+	}
+	w.dcs.apply([]cluster.Write{write})
+}
+
+// situation returns what a supervisor knows.
+func (n *node) situation() Situation { return Recall(n.state, n.o, n.policy) }
+
+// send passes a request to the first running supervisor. It returns the refusal, if there is one.
+func (w *world) send(r operation.Request) (refusal string) {
+	n := w.nodes[slices.IndexFunc(w.nodes, func(n *node) bool { return n.up && !n.frozen })]
+	o := n.o
+	if w.reaches(n) {
+		o.View = w.view()
+	}
+	c, refused := operation.Plan(Recall(n.state, o, n.policy), r)
+	if refused != nil {
+		w.say("refused: %s", refused.Reason)
+		return refused.Reason
+	}
+	w.dcs.apply(c.Writes)
+	return ""
 }
 
 // askRestart requests a restart as the first running supervisor would.
@@ -290,15 +315,7 @@ func (w *world) askRestart(args []string) {
 			want.Members = append(want.Members, arg)
 		}
 	}
-	i := slices.IndexFunc(w.nodes, func(n *node) bool { return n.up && !n.frozen })
-	n := w.nodes[i]
-	r, refused := PlanRestart(n.state, n.o, n.policy, cluster.Operation{ID: fmt.Sprint("restart at ", w.now)}, want)
-	if refused != nil {
-		w.say("refused: %s", refused.Reason)
-		return
-	}
-	_, writes := RestartChange(w.view(), r)
-	w.dcs.apply(writes)
+	w.send(operation.Request{Kind: cluster.Restart, ID: fmt.Sprint("restart at ", w.now), Restart: want})
 }
 
 // schedule schedules an operation as the first running supervisor would.
@@ -307,32 +324,18 @@ func (w *world) schedule(c []string) error {
 	if _, err := fmt.Sscan(c[2]+" "+c[3], &in, &window); err != nil {
 		return err
 	}
-	x := cluster.ScheduledOperation{Operation: cluster.Operation{ID: strings.Join(c, " "), Kind: cluster.OperationKind(c[0]), To: c[1]}}
-	x.Due = int64(w.now) + in*int64(cluster.Second)
-	x.Until = x.Due + window*int64(cluster.Second)
-	if x.Kind == cluster.Restart {
-		x.To, x.Restart.Members = "", c[1:2]
+	r := operation.Request{ID: strings.Join(c, " "), Kind: cluster.OperationKind(c[0]), To: c[1]}
+	if r.Kind == cluster.Restart {
+		r.To, r.Restart.Members = "", c[1:2]
 	}
-	n := w.nodes[0]
-	s, refused := AddToSchedule(n.state, n.o, n.policy, x)
-	if refused != nil {
-		w.say("refused: %s", refused.Reason)
-		return nil
-	}
-	_, writes := ScheduleChange(w.view(), s)
-	w.dcs.apply(writes)
+	due := int64(w.now) + in*int64(cluster.Second)
+	w.send(r.Between(due, due+window*int64(cluster.Second)))
 	return nil
 }
 
 // cancel cancels the reinit of a member, or the pending operation if member is empty.
-func (w *world) cancel(member string) {
-	op, refused := CancelOperation(w.view(), member, "an operator")
-	if refused != nil {
-		w.say("refused: %s", refused.Reason)
-		return
-	}
-	_, writes := OperationChange(w.view(), op)
-	w.dcs.apply(writes)
+func (w *world) cancel(member string) string {
+	return w.send(operation.Request{Kind: operation.Cancel, To: member, By: "an operator"})
 }
 
 func expect(got, want string) error {
@@ -380,12 +383,12 @@ func (w *world) inflict(what string, n *node) error {
 		n.up = true
 		n.policy.Self.Token = fmt.Sprintf("t-%s-%d", n.name, n.boots)
 		n.state = State{Durable: Durable{OfDisk: n.state.OfDisk}}
-		n.o, n.wake, n.rule = Observation{}, w.now, ""
+		n.o, n.wake, n.rule, n.engine = Observation{}, w.now, "", operation.Engine{}
 	case "reinstall":
 		n.state, n.policy.Self.Instance = State{}, n.policy.Self.Instance+"-new"
 	case "restart", "lose-run":
 		n.state, n.o, n.job, n.wake, n.rule = State{Durable: n.state.Durable}, Observation{}, nil, w.now, ""
-		n.frozen, n.gone, n.dull = false, false, false
+		n.frozen, n.gone, n.dull, n.engine = false, false, false, operation.Engine{}
 		n.plugin = n.plugin.Restarted()
 		if what == "lose-run" {
 			n.plugin = pgmodel.Plugin{}

@@ -294,7 +294,7 @@ func (s State) observedView(o Observation, p Policy) State {
 	if v.Identity.Exists() && o.Postgres != nil && o.Postgres.SystemID == v.Identity.Value.SystemID {
 		s.SystemID = v.Identity.Value.SystemID
 	}
-	s = s.observedOperation(o).observedHandover(o, p).observedReinits(o, p).observedRestart(o, p)
+	s = s.observedOperation(o).observedHandover(o, p)
 	return s.observedRace(o, p)
 }
 
@@ -437,7 +437,7 @@ func (s State) observedLadder(o Observation, p Policy) State {
 		return s
 	}
 	s.Ladder = Ladder{Epoch: s.Ladder.Epoch, Since: o.Now, Streamed: pg.LSN}
-	if o.View.PendingReinit(p.Self.Name).ID == "" {
+	if s.Intent.copyOf(p.Self.Name).ID == "" {
 		// PostgreSQL was to be stopped because it did not stream. Now it streams.
 		s.Retries = slices.DeleteFunc(s.Retries, func(r Retry) bool { return r.Kind == ActStop })
 	}

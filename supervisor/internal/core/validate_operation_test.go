@@ -8,6 +8,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // Ensure an operator can name a new leader while the cluster has none, whatever state the cluster
@@ -45,7 +46,7 @@ func TestAdmitFailover(t *testing.T) {
 			if !n.up {
 				n = w.node("b")
 			}
-			refusal := ValidateOperation(n.state, n.o, n.policy, op)
+			_, refusal := operation.Plan(n.situation(), operation.Request{Kind: op.Kind, To: op.To, Force: op.Force})
 			if c.refused != "" {
 				if refusal == nil || !strings.Contains(refusal.Reason, c.refused) {
 					t.Errorf("refused with %v, want %q", refusal, c.refused)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	. "github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
@@ -53,6 +54,7 @@ type node struct {
 	name   string
 	policy Policy
 	state  State
+	engine operation.Engine
 	o      Observation
 	wake   cluster.Instant
 	rule   cluster.RuleID
@@ -228,7 +230,7 @@ func (w *world) turn(n *node) {
 	if n.job != nil {
 		n.o.Job = &Job{Kind: n.job.action.Kind, Epoch: n.job.action.Epoch}
 	}
-	s, plan, reason := Decide(n.state, n.o, n.policy)
+	s, plan, reason := n.engine.Decide(n.state, n.o, n.policy)
 	n.o.Finished, n.o.Committed = nil, nil
 	n.state = s
 	if reason.Rule != n.rule {
@@ -398,7 +400,8 @@ func (w *world) view() *cluster.View {
 		), Cohort: fetch[cluster.Cohort](r, cluster.KeyCohort), Operation: fetch[cluster.Operation](r, cluster.KeyOperation),
 		Reinits: fetch[cluster.Reinits](r, cluster.KeyReinits), Restart: fetch[cluster.RollingRestart](r, cluster.KeyRestart),
 		Schedule: fetch[cluster.Schedule](r, cluster.KeySchedule), Past: fetch[cluster.PastOperations](r, cluster.KeyPast),
-		Settings: fetch[cluster.ClusterSettings](r, cluster.KeySettings),
+		Procedure: fetch[cluster.Procedure](r, cluster.KeyProcedure),
+		Settings:  fetch[cluster.ClusterSettings](r, cluster.KeySettings),
 	}
 	for _, k := range slices.Sorted(maps.Keys(r.keys)) {
 		switch {

@@ -13,12 +13,13 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/loop"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation/desk"
 )
 
 // openAPI starts the REST interface. This happens before the plugins start, so that an address that
 // cannot be used is reported first.
-func (d *Daemon) openAPI(ctx context.Context, l *loop.Loop, n *notifier) (*api.Server, error) {
-	server, err := d.newAPI(l, n)
+func (d *Daemon) openAPI(ctx context.Context, l *loop.Loop, postgres desk.Postgres, n *notifier) (*api.Server, error) {
+	server, err := d.newAPI(l, postgres, n)
 	if err != nil {
 		return nil, err
 	}
@@ -39,11 +40,12 @@ func closeAPI(s *api.Server) {
 	_ = s.Close(ctx) // Close ends the remaining requests
 }
 
-func (d *Daemon) newAPI(l *loop.Loop, n *notifier) (*api.Server, error) {
+func (d *Daemon) newAPI(l *loop.Loop, postgres desk.Postgres, n *notifier) (*api.Server, error) {
 	c := d.Config.API
+	requests := &desk.Desk{Situation: l.Situation, DCS: l.DCS, Postgres: postgres, Log: d.Log}
 	out := api.Config{
-		Ready: n.informed, Source: l, Operator: l, Settings: d.settings, Events: d.events.Records, Log: d.Log, Now: bootNow,
-		PlainText: d.Config.PlainTextServices(), Certificates: d.certificates.validUntil, Hindrances: l.Hindrances,
+		Ready: n.informed, Source: l, Operator: requests, Settings: d.settings, Events: d.events.Records, Log: d.Log, Now: bootNow,
+		PlainText: d.Config.PlainTextServices(), Certificates: d.certificates.validUntil, Hindrances: requests.Hindrances,
 	}
 	fingerprints := []string{}
 	for _, secret := range l.DCS.Seals {

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/atomicfile"
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon/clustersettings"
@@ -110,7 +111,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	l := d.newLoop(policy, secrets, plugins.host, store, dog, others, notifier)
 	d.settings.Connect(parametersPlugin{plugins.host.Plugin(string(pluginhost.KindPostgres)), l.Reapply}, l.DCS, l.Wake)
 	d.events.Connect(l.DCS)
-	server, err := d.openAPI(ctx, l, notifier)
+	server, err := d.openAPI(ctx, l, plugins.host.Postgres(), notifier)
 	if err != nil {
 		return err
 	}
@@ -209,7 +210,7 @@ func (d *Daemon) newLoop(
 	policy.Routers = len(d.Config.Routers) > 0
 	name, namespace := d.Config.Cluster.Name, d.Config.Cluster.Namespace
 	client := dcs.New(dcs.Config{
-		Store: host.DCS(), Prefix: namespace + "/" + name + "/", PatroniPrefix: dcs.PatroniPrefix(namespace, name),
+		Store: host.DCS(), Prefix: namespace + "/" + name + "/", PatroniPrefix: cluster.PatroniPrefix(namespace, name),
 		Self: policy.Self, Seals: secrets, DemandSeals: store.DemandSeals, Sealed: store.Sealed, FirstStart: store.New,
 		EventsChanged: d.events.RecordsChanged, PatroniRuns: d.patroniRuns, Clock: bootNow, Log: d.Log,
 	}, policy.TTL)
@@ -220,7 +221,9 @@ func (d *Daemon) newLoop(
 		Watchdog: dog, Peers: p, FencingProof: d.fencing.result,
 		Plugins:    func() []status.Plugin { return pluginStatus(host) },
 		Heartbeats: func() status.Heartbeats { return heartbeatCounts(p) },
-		Warnings:   d.warnings, Notified: d.notifications.Notified, Settings: d.settings.Published,
+		Notes: func() cluster.Notes {
+			return cluster.Notes{Warnings: d.warnings(), Notified: d.notifications.Notified(), Settings: d.settings.Published()}
+		},
 		SelfTest: host.Postgres().SelfTest, Clock: bootNow, Store: store, Log: d.Log,
 		Ticked: func(s *status.Snapshot) {
 			n.onTick(s)

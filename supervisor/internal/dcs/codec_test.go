@@ -11,6 +11,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // newCodec returns a client without a store. If it has seals, it demands them.
@@ -85,7 +86,7 @@ func FuzzRecord(f *testing.F) {
 		sealed := newCodec(Seals{[]byte("secret")})
 		if v, foreign := sealed.buildView(p); decidesLeadership(key) && foreign == nil || v.Leader.Value.Holder != "" {
 			t.Errorf("%s: %s was believed", key, value)
-		} else if len(v.PendingReinits()) > 0 {
+		} else if len(operation.Pending(v)) > 0 {
 			t.Errorf("%s: %s would replace data", key, value)
 		}
 	})

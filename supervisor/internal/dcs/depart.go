@@ -83,7 +83,7 @@ func (c *Client) removal(all dcsdata.ReadResult, last bool) (transaction, error)
 	case !v.Member(c.Self.Name).Exists():
 		return transaction{}, nil
 	}
-	leave := core.RemoveMember(v, c.Self.Name)
+	leave := cluster.RemoveMember(v, c.Self.Name)
 	return c.encodeTransaction(leave.Compares, leave.Writes)
 }
 

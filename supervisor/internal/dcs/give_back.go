@@ -28,8 +28,8 @@ func (c *Client) GiveBack(ctx context.Context, member string, compares []cluster
 	t.compares = append(t.compares, cluster.Compare{Key: key.Key, Rev: key.Rev})
 	t.writes = []dcsdata.KeyValue{
 		{Key: key.Key, Value: []byte(member)},
-		{Key: c.PatroniPrefix + PatroniMembers + PatroniLockHolder},
-		{Key: c.PatroniPrefix + PatroniMembers + member},
+		{Key: c.PatroniPrefix + patroniMembers + PatroniLockHolder},
+		{Key: c.PatroniPrefix + patroniMembers + member},
 	}
 	err = c.sendUntilAnswered(ctx, t, "the cluster or Patroni's leader key")
 	c.RequestRead()
@@ -49,7 +49,7 @@ func (p *patroniLock) heldKey(ctx context.Context) (key dcsdata.KeyValue, err er
 	defer p.mu.Unlock()
 	switch key = p.key; {
 	case key.Rev == 0:
-		err = &cluster.Refusal{Reason: "the DCS has no leader key of Patroni, " + p.PatroniPrefix + PatroniLeader}
+		err = &cluster.Refusal{Reason: "the DCS has no leader key of Patroni, " + p.PatroniPrefix + patroniLeader}
 	case string(key.Value) != PatroniLockHolder:
 		err = &cluster.Refusal{Reason: fmt.Sprintf("%s names %q, so Patroni leads already", key.Key, key.Value)}
 	}

@@ -22,21 +22,10 @@ import (
 // has this name. Operators see it in Patroni's log.
 const PatroniLockHolder = "taken-over-by-pgvigil"
 
-// PatroniPrefix returns where Patroni keeps the keys of the cluster, or "" if pgvigil did not get
-// its configuration from Patroni. pgvigil import patroni puts the records of pgvigil into the
-// namespace "pgvigil" below Patroni's namespace.
-func PatroniPrefix(namespace, cluster string) string {
-	above, below := strings.CutSuffix(namespace, "/pgvigil")
-	if !below || above == "" {
-		return ""
-	}
-	return above + "/" + cluster + "/"
-}
-
 // The names of Patroni's keys. They follow the prefix.
 const (
-	PatroniLeader     = "leader"
-	PatroniMembers    = "members/"
+	patroniLeader     = "leader"
+	patroniMembers    = "members/"
 	patroniConfig     = "config"
 	patroniInitialize = "initialize"
 )
@@ -71,7 +60,7 @@ func (p *patroniLock) state() cluster.Patroni {
 	if !p.exists || string(p.key.Value) == PatroniLockHolder {
 		return cluster.Patroni{RunsHere: p.runsHere}
 	}
-	return cluster.Patroni{Key: p.PatroniPrefix + PatroniLeader, Leader: p.leader, RunsHere: p.runsHere}
+	return cluster.Patroni{Key: p.PatroniPrefix + patroniLeader, Leader: p.leader, RunsHere: p.runsHere}
 }
 
 // ensureKnown reads Patroni's keys if they were not read yet. Without them, the supervisor must not
@@ -91,7 +80,7 @@ func (p *patroniLock) ensureKnown(ctx context.Context) error {
 func (p *patroniLock) read(ctx context.Context) (cluster.Revision, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout())
 	defer cancel()
-	found, err := p.Store.Read(ctx, p.PatroniPrefix, PatroniLeader, patroniConfig, patroniInitialize, PatroniMembers)
+	found, err := p.Store.Read(ctx, p.PatroniPrefix, patroniLeader, patroniConfig, patroniInitialize, patroniMembers)
 	if err != nil {
 		return 0, fmt.Errorf("keys of Patroni: %w", err)
 	}
@@ -101,8 +90,8 @@ func (p *patroniLock) read(ctx context.Context) (cluster.Revision, error) {
 	}
 	leader, runsHere, before := p.findLeader(keys), p.runsOnHost(keys), p.state()
 	p.mu.Lock()
-	p.known, p.exists = true, keys[PatroniLeader].Rev+keys[patroniConfig].Rev+keys[patroniInitialize].Rev != 0
-	p.key, p.leader, p.runsHere = keys[PatroniLeader], leader, runsHere
+	p.known, p.exists = true, keys[patroniLeader].Rev+keys[patroniConfig].Rev+keys[patroniInitialize].Rev != 0
+	p.key, p.leader, p.runsHere = keys[patroniLeader], leader, runsHere
 	p.mu.Unlock()
 	if now := p.state(); now != before {
 		p.Log.Info("state of patroni", "leader", now.Leader, "runs_here", now.RunsHere)
@@ -116,15 +105,15 @@ func (p *patroniLock) read(ctx context.Context) (cluster.Revision, error) {
 func (p *patroniLock) findLeader(keys map[string]dcsdata.KeyValue) string {
 	var config struct{ Pause bool }
 	paused := json.Unmarshal(keys[patroniConfig].Value, &config) == nil && config.Pause
-	leader := string(keys[PatroniLeader].Value)
+	leader := string(keys[patroniLeader].Value)
 	switch {
-	case paused && p.hasEndedHere(keys[PatroniMembers+leader].Value):
+	case paused && p.hasEndedHere(keys[patroniMembers+leader].Value):
 		return ""
 	case leader != "" || paused:
 		return leader
 	}
 	for name := range keys {
-		if strings.HasPrefix(name, PatroniMembers) && name != PatroniMembers+PatroniLockHolder {
+		if strings.HasPrefix(name, patroniMembers) && name != patroniMembers+PatroniLockHolder {
 			return "nobody yet"
 		}
 	}
@@ -134,7 +123,7 @@ func (p *patroniLock) findLeader(keys map[string]dcsdata.KeyValue) string {
 // runsOnHost reports whether a member of Patroni supervises the local PostgreSQL.
 func (p *patroniLock) runsOnHost(keys map[string]dcsdata.KeyValue) bool {
 	for name, kv := range keys {
-		if !strings.HasPrefix(name, PatroniMembers) || name == PatroniMembers+PatroniLockHolder {
+		if !strings.HasPrefix(name, patroniMembers) || name == patroniMembers+PatroniLockHolder {
 			continue
 		}
 		if api, here := p.memberHere(kv.Value); here && p.PatroniRuns(api) {
@@ -205,7 +194,7 @@ func (p *patroniLock) waitForChange(ctx context.Context, from cluster.Revision) 
 	if now := p.state(); now.Leader != "" || now.RunsHere {
 		defer time.AfterFunc(patroniInterval, cancel).Stop()
 	}
-	_ = p.Store.Watch(ctx, p.PatroniPrefix+PatroniLeader, from, func(c dcsdata.Change) {
+	_ = p.Store.Watch(ctx, p.PatroniPrefix+patroniLeader, from, func(c dcsdata.Change) {
 		if len(c.Keys) > 0 {
 			cancel()
 		}
@@ -231,11 +220,11 @@ func (p *patroniLock) guard(t *transaction) {
 	if !p.exists {
 		return
 	}
-	key := p.PatroniPrefix + PatroniLeader
+	key := p.PatroniPrefix + patroniLeader
 	t.compares = append(t.compares, cluster.Compare{Key: key, Rev: p.key.Rev})
 	if string(p.key.Value) != PatroniLockHolder {
 		t.writes = append(t.writes, dcsdata.KeyValue{Key: key, Value: []byte(PatroniLockHolder)})
 	}
 	member := fmt.Sprintf(`{"conn_url":"postgres://%s/postgres","state":"running","role":"primary"}`, p.ownPostgres())
-	t.writes = append(t.writes, dcsdata.KeyValue{Key: p.PatroniPrefix + PatroniMembers + PatroniLockHolder, Value: []byte(member)})
+	t.writes = append(t.writes, dcsdata.KeyValue{Key: p.PatroniPrefix + patroniMembers + PatroniLockHolder, Value: []byte(member)})
 }

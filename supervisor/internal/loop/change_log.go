@@ -36,6 +36,7 @@ func (l *Loop) logClusterChanges(v *cluster.View) {
 			l.logOperation(was.Reinits.Value.Of(op.To), op)
 		}
 		l.logOperation(was.Restart.Value.Operation, withMembers(v.Restart.Value))
+		l.logOperation(was.Procedure.Value.Operation, v.Procedure.Value.Operation)
 		l.logMissed(was.Schedule.Value, v.Schedule.Value)
 	}
 	if v != nil {

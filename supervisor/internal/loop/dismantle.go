@@ -6,31 +6,12 @@ import (
 	"context"
 	"errors"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
 // ErrDeparts is the error of Run when this member has to leave the cluster, because an operator
 // dismantles it. The caller then calls Depart.
 var ErrDeparts = errors.New("this member leaves the cluster")
-
-// beginDismantling asks all members to leave the cluster. With DryRun it only checks whether that
-// is possible.
-func (l *Loop) beginDismantling(ctx context.Context, v *cluster.View, r status.Request) error {
-	s, o, p := l.lastDecisionInput()
-	c, refusal := core.BeginDismantling(s, o, p)
-	switch {
-	case v.Config.Value.Dismantling:
-		return nil
-	case refusal != nil:
-		return refusal
-	case r.DryRun:
-		return nil
-	}
-	l.Log.Warn("cluster is being dismantled", "by", r.By)
-	return l.DCS.SendRequest(ctx, c.Compares, c.Writes, cluster.KeyConfig)
-}
 
 // departIfDue begins to leave the cluster as soon as this member has to.
 func (l *Loop) departIfDue(o core.Observation) {

@@ -13,7 +13,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
@@ -52,14 +52,14 @@ func TestDismantle(t *testing.T) {
 		for e := range cluster.Epoch(250) {
 			a.dcs.Put(cluster.KeyOfHistory(1000+e), cluster.History{Epoch: 1000 + e})
 		}
-		if _, err := b.Submit(t.Context(), status.Request{Kind: status.Dismantle, DryRun: true}); err != nil {
+		if _, err := b.Submit(t.Context(), operation.Request{Kind: operation.Dismantle, DryRun: true}); err != nil {
 			t.Fatal(err)
 		}
 		if dcstest.Record[cluster.Config](a.dcs, cluster.KeyConfig).Dismantling {
 			t.Error("a dry run changed something")
 		}
-		submit(t, b, status.Dismantle)
-		submit(t, b, status.Dismantle) // the second request changes nothing
+		submit(t, b, operation.Dismantle)
+		submit(t, b, operation.Dismantle) // the second request changes nothing
 		if err := b.result(); !errors.Is(err, ErrDeparts) {
 			t.Fatalf("standby: %v", err)
 		}
@@ -120,11 +120,11 @@ func (n *node) beginAgain() {
 func TestDismantlingCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := pair(t)
-		submit(t, a, status.Dismantle)
+		submit(t, a, operation.Dismantle)
 		if err := b.result(); !errors.Is(err, ErrDeparts) {
 			t.Fatalf("standby: %v", err)
 		}
-		submit(t, a, status.Resume)
+		submit(t, a, operation.Resume)
 		if err := b.Depart(t.Context()); !errors.Is(err, dcs.ErrStays) {
 			t.Errorf("the standby leaves: %v", err)
 		}
@@ -140,7 +140,7 @@ func TestDismantlingCancelled(t *testing.T) {
 func TestDepartWithoutDCS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := pair(t)
-		submit(t, a, status.Dismantle)
+		submit(t, a, operation.Dismantle)
 		if err := b.result(); !errors.Is(err, ErrDeparts) {
 			t.Fatalf("standby: %v", err)
 		}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
@@ -208,7 +208,7 @@ func TestReplayedOperation(t *testing.T) {
 		dcs := dcstest.New()
 		a, b := startPair(t, dcs, "the secret of the cluster")
 		pass(time.Second)
-		if _, err := a.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"}); err != nil {
+		if _, err := a.Submit(t.Context(), operation.Request{Kind: "reinit", To: "b"}); err != nil {
 			t.Fatal(err)
 		}
 		old := dcs.Value(cluster.KeyReinits)
@@ -220,13 +220,13 @@ func TestReplayedOperation(t *testing.T) {
 		for range 100 {
 			pass(50 * time.Millisecond)
 			for _, n := range []*node{a, b} {
-				if op := n.Snapshot().View.PendingReinit("b"); op.ID != "" {
+				if op := operation.Pending(n.Snapshot().View); len(op) > 0 {
 					t.Fatalf("%s carries out %+v", n.name, op)
 				}
 			}
 		}
 		await(t, "end of the old record", 30*time.Second, func() bool { return dcs.Value(cluster.KeyReinits) == nil })
-		if _, err := a.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"}); err != nil {
+		if _, err := a.Submit(t.Context(), operation.Request{Kind: "reinit", To: "b"}); err != nil {
 			t.Errorf("a new operation: %v", err)
 		}
 		await(t, "end of the new operation", 10*time.Second, func() bool {
@@ -244,7 +244,7 @@ func TestSecretReplacedMemberByMember(t *testing.T) {
 		old, fresh := []byte("the secret of the cluster"), []byte("the next secret of the cluster")
 		a, b := startPair(t, dcs, string(old))
 		pass(time.Second)
-		if _, err := a.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"}); err != nil {
+		if _, err := a.Submit(t.Context(), operation.Request{Kind: "reinit", To: "b"}); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "end of the operation", 10*time.Second, func() bool {

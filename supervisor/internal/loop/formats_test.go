@@ -14,7 +14,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
@@ -110,7 +110,7 @@ func TestSecretKeepsOldRecords(t *testing.T) {
 		dcs := dcstest.New()
 		a, b := startPair(t, dcs, "")
 		pass(time.Second)
-		if _, err := a.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"}); err != nil {
+		if _, err := a.Submit(t.Context(), operation.Request{Kind: "reinit", To: "b"}); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "end of the operation", 10*time.Second, func() bool {

@@ -14,6 +14,8 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation/desk"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging/logtest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
@@ -74,6 +76,11 @@ func newNode(t *testing.T, name string, dcs *dcstest.Register) *node {
 	}
 	n.renew()
 	return n
+}
+
+// Submit takes a request as the REST interface of this node would.
+func (n *node) Submit(ctx context.Context, r operation.Request) (cluster.Operation, error) {
+	return (&desk.Desk{Situation: n.Situation, DCS: n.DCS, Postgres: n.pg, Log: n.Log}).Submit(ctx, r)
 }
 
 // renew creates a new loop that has not started yet.

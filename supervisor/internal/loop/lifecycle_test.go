@@ -27,7 +27,7 @@ func TestWarningsInRecord(t *testing.T) {
 		n := newNode(t, "a", dcstest.New())
 		var warnings atomic.Pointer[[]string]
 		warnings.Store(&[]string{"a certificate ends soon"})
-		n.Warnings = func() []string { return *warnings.Load() }
+		n.Notes = func() cluster.Notes { return cluster.Notes{Warnings: *warnings.Load()} }
 		n.start()
 		n.primary()
 		published := func() []string { return dcstest.Record[cluster.Member](n.dcs, cluster.KeyMember("a")).Warnings }

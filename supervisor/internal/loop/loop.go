@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package loop connects the core to the rest of the supervisor. It observes, calls core.Decide, and
-// executes the plan. One goroutine owns the state. Slow calls run in other goroutines and report
+// Package loop connects the core to the rest of the supervisor. It observes, lets the engine and the
+// core decide, and executes the plan. One goroutine owns the state. Slow calls run in other goroutines and report
 // their results through the inbox.
 package loop
 
@@ -18,6 +18,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -29,9 +30,6 @@ type Postgres interface {
 	// Do performs one of core.PostgresActions. The field At of the result is when the work ended,
 	// or 0 if that is not known.
 	Do(ctx context.Context, a core.Action, progress func(core.Job)) core.Finished
-	// Hindrances returns the reasons against a planned stop of the running primary. It returns
-	// nothing if the plugin does not know.
-	Hindrances(ctx context.Context, successors []core.Peer) ([]core.Hindrance, error)
 }
 
 // Router routes clients to the primary.
@@ -105,8 +103,8 @@ type Peers interface {
 // Clock is CLOCK_BOOTTIME.
 type Clock func() cluster.Instant
 
-// Config is what the loop is made of. All fields are required except Routers, Warnings, Notified,
-// Settings, SelfTest and FencingProof.
+// Config is what the loop is made of. All fields are required except Routers, Notes, SelfTest and
+// FencingProof.
 type Config struct {
 	Cluster, Namespace string
 	Policy             core.Policy
@@ -121,14 +119,9 @@ type Config struct {
 	// FencingProof reports whether the supervisor has proven that it can fence. After a failed
 	// attempt, it also returns a warning with the cause. It must not block.
 	FencingProof func() (proven bool, warning string)
-	// Warnings returns sentences about this host, for Snapshot.Warnings and the member's record. It
-	// must not block.
-	Warnings func() []string
-	// Notified returns what the member's record says about notifications. It must not block.
-	Notified func() []cluster.Notified
-	// Settings returns what the member's record says about the settings for the whole cluster. It
-	// must not block.
-	Settings func() cluster.MemberSettings
+	// Notes returns what the rest of the supervisor wants to show in the member's record. It must not
+	// block.
+	Notes func() cluster.Notes
 	// SelfTest tries what clients and the next failover need. It leaves At, and Postmaster and Since of
 	// failed connections, to the loop.
 	SelfTest func(context.Context, core.SelfTestRequest) (core.SelfTest, error)
@@ -149,6 +142,7 @@ type Loop struct {
 	// policy is the configuration in force. Only the goroutine of the loop reads it.
 	policy core.Policy
 	state  core.State
+	engine operation.Engine
 	// cannotFence is the last warning of FencingProof.
 	cannotFence string
 	// unstored says that the last state could not be stored.
@@ -273,9 +267,21 @@ func (l *Loop) observeFencingProof(o *core.Observation) {
 	proven, warning := l.FencingProof()
 	o.WatchdogReady = o.WatchdogReady && proven
 	l.cannotFence, l.policy.Self.CannotFence = warning, warning != ""
-	if warning != "" {
-		l.policy.Self.Warnings = slices.Concat([]string{warning}, l.policy.Self.Warnings)
+}
+
+// collectNotes returns the facts for the member's record that are only shown.
+func (l *Loop) collectNotes(o core.Observation) (n cluster.Notes) {
+	if l.Notes != nil {
+		n = l.Notes()
 	}
+	if l.cannotFence != "" {
+		n.Warnings = slices.Concat([]string{l.cannotFence}, n.Warnings)
+	}
+	if pg := o.Postgres; pg != nil {
+		n.Warnings, n.Advice = slices.Concat(n.Warnings, pg.Warnings, core.SelfTestWarnings(l.state, o, l.policy)), pg.Advice
+	}
+	n.Routers = status.RouterReports(l.pluginStates())
+	return n
 }
 
 // runTick is one tick: observe, decide, store, act, publish. It returns the latest time for the
@@ -286,23 +292,10 @@ func (l *Loop) runTick(ctx context.Context) cluster.Instant {
 		l.state.Applied = ""
 	}
 	l.inbox.takePolicy(&l.policy)
-	l.policy.Self.Warnings = nil
-	if l.Warnings != nil {
-		l.policy.Self.Warnings = l.Warnings()
-	}
 	l.observeFencingProof(&o)
-	if o.Postgres != nil {
-		l.policy.Self.Warnings = slices.Concat(l.policy.Self.Warnings, o.Postgres.Warnings, core.SelfTestWarnings(l.state, o, l.policy))
-	}
-	l.policy.Self.Routers = status.RouterReports(l.pluginStates())
-	if l.Notified != nil {
-		l.policy.Self.Notified = l.Notified()
-	}
-	if l.Settings != nil {
-		l.policy.Self.Settings = l.Settings()
-	}
+	o.Notes = l.collectNotes(o)
 	o.Unstored, o.Poolers.Any = l.unstored, slices.ContainsFunc(l.Routers, Router.IsPooler)
-	s, plan, reason := core.Decide(l.state, o, l.policy)
+	s, plan, reason := l.engine.Decide(l.state, o, l.policy)
 	err := l.Store.Save(s.Durable)
 	if l.unstored = err != nil; l.unstored {
 		l.Log.Error("state not stored", "error", err)
@@ -318,6 +311,6 @@ func (l *Loop) runTick(ctx context.Context) cluster.Instant {
 	l.departIfDue(o)
 	l.DCS.SetUrgent(core.WantsFrequentReads(s, o))
 	l.publishSnapshot(o, plan, reason)
-	l.inbox.setCalm(core.IsIdle(s, o))
+	l.inbox.setCalm(core.IsIdle(s, o) && l.engine.IsIdle())
 	return next
 }

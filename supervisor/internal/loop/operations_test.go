@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcstest"
 )
 
@@ -29,7 +29,7 @@ func led(t *testing.T) *node {
 func TestSubmitOperation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := led(t)
-		op, err := n.Submit(t.Context(), status.Request{Kind: "reinit", To: "b", By: "somebody"})
+		op, err := n.Submit(t.Context(), operation.Request{Kind: "reinit", To: "b", By: "somebody"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,7 +39,7 @@ func TestSubmitOperation(t *testing.T) {
 			got.At != time.Now().Add(-latency).UnixNano() {
 			t.Errorf("operation %+v, answered %+v", got, op)
 		}
-		_, err = n.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"})
+		_, err = n.Submit(t.Context(), operation.Request{Kind: "reinit", To: "b"})
 		refused(t, err)
 	})
 }
@@ -54,7 +54,7 @@ func refused(t *testing.T, err error) {
 
 // Ensure a request that cannot succeed changes nothing.
 func TestSubmitRefused(t *testing.T) {
-	for name, r := range map[string]status.Request{
+	for name, r := range map[string]operation.Request{
 		"no such member":  {Kind: "switchover", To: "z"},
 		"leads already":   {Kind: "switchover", To: "a"},
 		"no candidate":    {Kind: "failover"},
@@ -96,7 +96,7 @@ func TestSubmitFails(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := led(t)
 				c.spoil(n)
-				_, err := n.Submit(t.Context(), status.Request{Kind: status.Pause})
+				_, err := n.Submit(t.Context(), operation.Request{Kind: operation.Pause})
 				if err == nil || err.Error() != c.want {
 					t.Errorf("error %v, want %q", err, c.want)
 				}
@@ -112,8 +112,8 @@ func TestSubmitFails(t *testing.T) {
 // effect.
 func TestSubmitDuringElection(t *testing.T) {
 	for name, election := range map[string]dcstest.Fault{"refused": dcstest.Down, "not applied": dcstest.Hangs, "applied": dcstest.Loses} {
-		for _, r := range []status.Request{{Kind: status.Pause}, {Kind: "reinit", To: "b"}, {Kind: "switchover", To: "b"}} {
-			t.Run(r.Kind+" "+name, func(t *testing.T) {
+		for _, r := range []operation.Request{{Kind: operation.Pause}, {Kind: "reinit", To: "b"}, {Kind: "switchover", To: "b"}} {
+			t.Run(string(r.Kind)+" "+name, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					n := led(t)
 					n.dcs.Set(func(r *dcstest.Register) { r.Fault = election })
@@ -134,7 +134,7 @@ func TestSubmitTooEarly(t *testing.T) {
 		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Hangs })
 		n.start()
 		await(t, "first tick", time.Second, func() bool { return n.Snapshot() != nil })
-		if _, err := n.Submit(t.Context(), status.Request{Kind: status.Pause}); err == nil {
+		if _, err := n.Submit(t.Context(), operation.Request{Kind: operation.Pause}); err == nil {
 			t.Error("taken")
 		}
 	})
@@ -145,14 +145,14 @@ func TestSubmitTooEarly(t *testing.T) {
 func TestPausedPrimaryWithoutDCS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := led(t)
-		submit(t, n, status.Pause)
+		submit(t, n, operation.Pause)
 		await(
 			t,
 			"pause",
 			2*time.Second,
 			func() bool { s := n.Snapshot(); return s.Hold.Indefinite && s.Deadman.ArmedUntil == 0 },
 		)
-		submit(t, n, status.Pause) // a second pause changes nothing
+		submit(t, n, operation.Pause) // a second pause changes nothing
 		if got := len(n.dcs.SentTo(cluster.KeyConfig)); got != 1 {
 			t.Errorf("%d writes of the configuration", got)
 		}
@@ -163,7 +163,7 @@ func TestPausedPrimaryWithoutDCS(t *testing.T) {
 		}
 		n.dcs.Set(func(r *dcstest.Register) { r.Fault = dcstest.Works })
 		await(t, "DCS", 5*time.Second, func() bool { return n.clock().Sub(n.Snapshot().DCSSeen) < cluster.Second })
-		submit(t, n, status.Resume)
+		submit(t, n, operation.Resume)
 		await(t, "end of the pause", 5*time.Second, func() bool {
 			s := n.Snapshot()
 			return !s.Hold.Record.Paused && s.Deadman.ArmedUntil > s.At && n.dog.held() > s.At
@@ -174,9 +174,9 @@ func TestPausedPrimaryWithoutDCS(t *testing.T) {
 	})
 }
 
-func submit(t *testing.T, n *node, kind string) {
+func submit(t *testing.T, n *node, kind cluster.OperationKind) {
 	t.Helper()
-	if _, err := n.Submit(t.Context(), status.Request{Kind: kind}); err != nil {
+	if _, err := n.Submit(t.Context(), operation.Request{Kind: kind}); err != nil {
 		t.Fatal(err)
 	}
 	pass(10 * time.Millisecond)
@@ -193,20 +193,20 @@ func TestReplaceAndCancel(t *testing.T) {
 			await(t, "operation", time.Second, func() bool { return n.Snapshot().View.Operation.Value == op })
 		}
 		put("x")
-		_, err := n.Submit(t.Context(), status.Request{Kind: "reinit", To: "b"})
+		_, err := n.Submit(t.Context(), operation.Request{Kind: "reinit", To: "b"})
 		refused(t, err)
-		if _, err := n.Submit(t.Context(), status.Request{Kind: "failover", To: "b"}); err != nil {
+		if _, err := n.Submit(t.Context(), operation.Request{Kind: "failover", To: "b"}); err != nil {
 			t.Errorf("a failover waits for a switchover: %v", err)
 		}
 		put("y")
-		op, err := n.Submit(t.Context(), status.Request{Kind: status.Cancel, By: "somebody"})
+		op, err := n.Submit(t.Context(), operation.Request{Kind: operation.Cancel, By: "somebody"})
 		if got := dcstest.Record[cluster.Operation](n.dcs, cluster.KeyOperation); err != nil || got != op || op.ID != "y" ||
 			op.State != cluster.Failed ||
 			op.Result != "cancelled by somebody" {
 			t.Errorf("%v: %+v in the DCS, %+v answered", err, got, op)
 		}
 		pass(100 * time.Millisecond)
-		_, err = n.Submit(t.Context(), status.Request{Kind: status.Cancel})
+		_, err = n.Submit(t.Context(), operation.Request{Kind: operation.Cancel})
 		refused(t, err)
 	})
 }

@@ -80,7 +80,7 @@ func (in *inbox) addCommitted(era uint64, c core.Committed) {
 // self is the name of this member.
 func (in *inbox) receiveView(v *cluster.View, self string) {
 	in.mu.Lock()
-	quiet := in.calm && core.QuietView(in.o.View, v, self)
+	quiet := in.calm && cluster.QuietView(in.o.View, v, self)
 	in.o.View = v
 	in.mu.Unlock()
 	if !quiet {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
@@ -106,20 +105,6 @@ func (l *Loop) hurrySelfTest(o core.Observation) {
 		select {
 		case l.selfTestAwaited <- struct{}{}:
 		default:
-		}
-	}
-}
-
-// awaitEndOfObjection waits a moment if only self-tests speak against an operation. Their results
-// may be from before a repair.
-func (l *Loop) awaitEndOfObjection(ctx context.Context, op cluster.Operation) {
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(core.ObjectionPatience))
-	defer cancel()
-	for {
-		s, o, p := l.lastDecisionInput()
-		refusal := core.ValidateOperation(s, o, p, op)
-		if refusal == nil || refusal.Reason != core.SwitchoverObjection(s, o, p, op) || !sleep.WithContext(ctx, 50*time.Millisecond) {
-			return
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 // recentDecisions is how many past decisions the command "pgvigil why" can show.
 const recentDecisions = 50
 
-// recordDecision keeps what Submit needs, and logs the decision when the rule has changed.
+// recordDecision keeps what Situation needs, and logs the decision when the rule has changed.
 func (l *Loop) recordDecision(o core.Observation, plan core.Plan, reason core.Reason) {
 	l.lastInput.Lock()
 	l.lastInput.s, l.lastInput.o, l.lastInput.p = l.state, o, l.policy
@@ -32,6 +32,19 @@ func (l *Loop) recordDecision(o core.Observation, plan core.Plan, reason core.Re
 	l.recent = append(slices.Clone(l.recent[max(0, len(l.recent)-recentDecisions+1):]), d)
 	l.Log.Info("decision", "rule", reason.Rule, "epoch", d.Epoch, "why", reason.Sentence, "plan", d.Plan)
 }
+
+// lastDecisionInput returns the state, the observation and the policy of the last decision, with
+// the current time.
+func (l *Loop) lastDecisionInput() (core.State, core.Observation, core.Policy) {
+	l.lastInput.Lock()
+	defer l.lastInput.Unlock()
+	o := l.lastInput.o
+	o.Now, o.Wall = l.Clock(), time.Now().UnixNano()
+	return l.lastInput.s, o, l.lastInput.p
+}
+
+// Situation returns what this member knows, for requests that arrive between two ticks.
+func (l *Loop) Situation() core.Situation { return core.Recall(l.lastDecisionInput()) }
 
 // actingEpoch returns the epoch that this member acts under.
 func (l *Loop) actingEpoch(o core.Observation) cluster.Epoch {
@@ -57,7 +70,7 @@ func (l *Loop) publishSnapshot(o core.Observation, plan core.Plan, reason core.R
 		LeaderSuspected: core.LeaderSuspected(l.state, o, l.policy), LeaderRenewed: l.state.LeaderSeen.At,
 		TakenBy: l.state.TakenBy,
 		Heard:   o.Heard, Probe: o.Probe, Heartbeats: l.Heartbeats(), DCSLatency: l.DCS.Latency(),
-		Handover: l.handover, MaximumLag: l.policy.MaximumLag, Warnings: l.policy.Self.Warnings,
+		Handover: l.handover, MaximumLag: l.policy.MaximumLag, Warnings: o.Notes.Warnings,
 		CannotServe: core.DefectOf(l.state, o, l.policy), CannotFence: l.cannotFence,
 	}
 	if r := l.state.Routed; r != nil && r.Primary != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -35,17 +36,17 @@ func (s *Source) Snapshot() *status.Snapshot { return s.p.Load() }
 // Publish replaces the snapshot.
 func (s *Source) Publish(snap *status.Snapshot) { s.p.Store(snap) }
 
-// Operator is a function that implements status.Operator.
-type Operator func(context.Context, status.Request) (cluster.Operation, error)
+// Operator is a function that implements api.Operations.
+type Operator func(context.Context, operation.Request) (cluster.Operation, error)
 
 // Submit calls the function.
-func (o Operator) Submit(ctx context.Context, r status.Request) (cluster.Operation, error) {
+func (o Operator) Submit(ctx context.Context, r operation.Request) (cluster.Operation, error) {
 	return o(ctx, r)
 }
 
 // PreviewSwitchover returns the forecast of a switchover from mdw to standby. For any other
 // candidate, it says that the switchover is not possible.
-func (o Operator) PreviewSwitchover(r status.Request) (core.Forecast, error) {
+func (o Operator) PreviewSwitchover(r operation.Request) (core.Forecast, error) {
 	f := core.Forecast{
 		From: "mdw", To: "standby", ReceiveLag: 8 << 10, ReplayLag: 48 << 20, Poolers: []string{"mdw", "standby"},
 		Unfit:      []core.Unfit{{Name: "standby1", Why: "standby1 is tagged nofailover"}},
@@ -57,21 +58,21 @@ func (o Operator) PreviewSwitchover(r status.Request) (core.Forecast, error) {
 	return f, nil
 }
 
-// PreviewRestart returns a restart of the members in the request, or of all members. It refuses a
+// Preview returns a restart of the members in the request, or of all members. It refuses a
 // restart of standby1 alone.
-func (o Operator) PreviewRestart(r status.Request) (cluster.RollingRestart, error) {
+func (o Operator) Preview(r operation.Request) (operation.Change, error) {
 	names := r.Restart.Members
 	if len(names) == 0 {
 		names = []string{"mdw", "standby", "standby1"}
 	}
 	if slices.Equal(names, []string{"standby1"}) {
-		return cluster.RollingRestart{}, &cluster.Refusal{Reason: "the supervisor of standby1 is silent"}
+		return operation.Change{}, &cluster.Refusal{Reason: "the supervisor of standby1 is silent"}
 	}
 	out := cluster.RollingRestart{InPlace: r.Restart.InPlace}
 	for _, name := range names {
 		out.Targets = append(out.Targets, cluster.RestartTarget{Name: name, Postmaster: "1/1"})
 	}
-	return out, nil
+	return operation.Change{Restart: out}, nil
 }
 
 // Primary returns the snapshot of mdw, which leads.

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
 
@@ -73,12 +74,12 @@ func (c assessment) findInCluster() []Finding {
 		out = append(out, Finding{
 			Code: Dismantling, Sentence: "the cluster is being dismantled",
 			Advice:  "Wait until all members have left. To cancel this, resume the cluster.",
-			Command: "pgvigil resume", Operation: status.Resume, Page: "members.md#dismantling-a-cluster",
+			Command: "pgvigil resume", Operation: string(operation.Resume), Page: "members.md#dismantling-a-cluster",
 		})
 	case c.isPaused():
 		out = append(out, Finding{
 			Code: Paused, Sentence: "the cluster is paused", Advice: "End the pause when your work is done.",
-			Command: "pgvigil resume", Operation: status.Resume, Page: "operate.md#pausing",
+			Command: "pgvigil resume", Operation: string(operation.Resume), Page: "operate.md#pausing",
 		})
 	}
 	switch {

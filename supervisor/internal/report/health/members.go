@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
@@ -46,7 +47,7 @@ func (c assessment) findInMember(m cluster.Member) (Finding, bool) {
 	case c.isSilent(m.Name):
 		f.Code, f.Sentence = MemberSilent, m.Name+" is silent"
 		f.Advice = fmt.Sprintf("Start the host of %[1]s, and pgvigil on it. If %[1]s will not come back, forget it.", m.Name)
-		f.Command, f.Operation, f.Page = "pgvigil forget "+m.Name, status.Forget, "members.md#removing-a-host"
+		f.Command, f.Operation, f.Page = "pgvigil forget "+m.Name, string(operation.Forget), "members.md#removing-a-host"
 	case mustStream && !streams && m.Job != "":
 		f.Code, f.Sentence = MemberBusy, fmt.Sprintf("%s does not stream while pgvigil works on it (%s)", m.Name, m.Job)
 		f.Advice = fmt.Sprintf("Wait: pgvigil is working on %s.", m.Name)

@@ -177,56 +177,6 @@ type Heartbeats struct {
 	Dropped map[string]uint64
 }
 
-// Request is a request of an operator.
-type Request struct {
-	// Kind is one of the constants below, or the kind of an operation: see core.OperationKinds.
-	Kind string
-	// From is the leader that a switchover replaces, as far as the operator knows; it may be empty.
-	// To is the candidate of a switchover or failover, or the member that a reinit or forget is
-	// about. A switchover may leave To empty. With cancel, it is the ID of an operation, or the
-	// member whose reinit is to be cancelled, or empty.
-	From, To string
-	// Force allows a failover that may lose acknowledged commits, or a switchover while poolers
-	// cannot hold clients back.
-	Force bool
-	// DryRun only checks whether a member may be forgotten, or the cluster may be dismantled.
-	DryRun bool
-	// Restart says whose PostgreSQL is to restart.
-	Restart cluster.RestartRequest
-	// ScheduledAt is when the switchover or restart is to begin; zero means now. Window is how much
-	// later it may begin.
-	ScheduledAt time.Time
-	Window      time.Duration
-	// By is the name of the caller, for the record.
-	By string
-}
-
-// Kinds of requests in addition to the operations of package core.
-const (
-	Pause  = "pause"
-	Resume = "resume"
-	// Cancel cancels a pending operation.
-	Cancel = "cancel"
-	// Forget removes a member that will not come back.
-	Forget = "forget"
-	// Dismantle ends the work of pgvigil for the whole cluster.
-	Dismantle = "dismantle"
-)
-
-// Operator takes the requests of operators. Submit checks a request against the latest view and
-// writes it to the DCS. It returns when the request is written. Its error says in one sentence what
-// went wrong. If the error contains a *core.Refusal, the request was refused (status code 412).
-// Otherwise the DCS did not store the request (503).
-type Operator interface {
-	Submit(context.Context, Request) (cluster.Operation, error)
-	// PreviewSwitchover returns what a switchover would do, and changes nothing. The error is a
-	// *core.Refusal if another member must be asked.
-	PreviewSwitchover(Request) (core.Forecast, error)
-	// PreviewRestart returns what a restart would do, and changes nothing. The error is a
-	// *core.Refusal if the restart is not possible.
-	PreviewRestart(Request) (cluster.RollingRestart, error)
-}
-
 // SettingsChange is a request to change the PostgreSQL parameters for the whole cluster.
 type SettingsChange struct {
 	// Parameters contains the new values by name. Nil removes a parameter.
@@ -244,7 +194,7 @@ type SettingsChange struct {
 
 // SettingsKeeper takes changes of the PostgreSQL parameters for the whole cluster. Change returns
 // the new revision, which is pending until the members have checked it. If nothing would change, it
-// returns the revision in force. Its errors are like those of Operator.Submit.
+// returns the revision in force. The error contains a *cluster.Refusal if the change was refused.
 type SettingsKeeper interface {
 	Change(context.Context, SettingsChange) (cluster.SettingsRevision, error)
 }

@@ -33,6 +33,8 @@ func RevisionOf(v *cluster.View, key string) cluster.Revision {
 		return v.Restart.Rev
 	case cluster.KeySchedule:
 		return v.Schedule.Rev
+	case cluster.KeyProcedure:
+		return v.Procedure.Rev
 	case cluster.KeyPast:
 		return v.Past.Rev
 	case cluster.KeySettings:
@@ -73,6 +75,8 @@ func PutRecord(v *cluster.View, r cluster.Record) {
 		v.Reinits = versioned(x, rev)
 	case cluster.PastOperations:
 		v.Past = versioned(x, rev)
+	case cluster.Procedure:
+		v.Procedure = versioned(x, rev)
 	case cluster.Schedule:
 		v.Schedule = versioned(x, rev)
 	case cluster.ClusterSettings:

@@ -20,7 +20,7 @@ type ledger struct {
 	// is none.
 	lossyEpoch cluster.Epoch
 
-	commits, crashes, lost, renewals, deadlines, absences, votes, repairs, suspicions, returns, closed uint8
+	commits, crashes, lost, renewals, deadlines, absences, votes, repairs, suspicions, returns, closed, intents uint8
 }
 
 const (

@@ -28,6 +28,9 @@
 // PostgreSQL may stop accepting connections, and may refuse new settings. In a paused cluster, an
 // administrator may start the PostgreSQL of the leader.
 //
+// The operation engine is not trusted: in some searches, the intent of any node may change at any
+// moment (intent.go).
+//
 // Some searches begin with a damaged disk: PostgreSQL replays less than its member voted with, or
 // the files of a crashed primary have lost WAL (damaged_wal.go).
 //

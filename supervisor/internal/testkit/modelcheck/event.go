@@ -49,6 +49,7 @@ const (
 	evRefused
 	evByHand
 	evResume
+	evIntent // the intent of the node becomes the one with the number arg
 )
 
 // isHealthy reports whether the event also happens in a cluster in which nothing goes wrong.
@@ -78,6 +79,9 @@ func (m *model) forEachEvent(w *world, yield func(event)) {
 		m.jobEvents(w, i, n, l, yield)
 		m.walEvents(w, i, n, l, yield)
 		m.timeEvents(i, n, l, yield)
+		if int(l.intents) < m.bounds.Intents {
+			intentEvents(i, n, yield)
+		}
 		if int(l.crashes) < m.bounds.Crashes {
 			m.crashEvents(i, n, yield)
 		}
@@ -314,6 +318,10 @@ func (m *model) applyDisturbance(w *world, e event) (rules []string, bad string)
 		m.updateNode(w, i, func(n *node) { n.pg.startByHand(epoch) })
 	case evResume:
 		m.setPaused(w, false)
+	case evIntent:
+		m.updateLedger(w, func(l *ledger) { l.intents++ })
+		m.updateNode(w, i, func(n *node) { n.intent = e.arg })
+		rules = m.stepNode(w, i, input{})
 	case evCrash, evForgetful, evReboot, evOlderDisk:
 		m.updateLedger(w, func(l *ledger) { l.crashes++ })
 		for _, x := range n.lanes {

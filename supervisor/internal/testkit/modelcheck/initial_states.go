@@ -55,7 +55,7 @@ func (m *model) steadyWorld() world {
 var unlimited = Bounds{
 	Epochs: 9, Commits: 7, Crashes: 9, Lost: 9, Renewals: 9, Deadlines: 9, Absences: 9, Votes: 9,
 	Repairs: 9, Suspicions: 9, Returns: 9,
-	Disks: 1, Closed: 9,
+	Disks: 1, Closed: 9, Intents: 9,
 }
 
 // scriptedStart returns an initial state. The model reaches this state by some events after another

@@ -50,6 +50,8 @@ type Bounds struct {
 	// Closed is how often a PostgreSQL may stop accepting sessions. Refusals is 1 if PostgreSQL may
 	// refuse requests; the number of refusals then has no limit.
 	Closed, Refusals int
+	// Intents is how often the intent of a node may change.
+	Intents int
 	// Zones puts the first two nodes into another zone than the others. Leaders then prefer
 	// standbys in the other zone.
 	Zones bool

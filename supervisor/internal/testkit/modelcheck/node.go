@@ -39,6 +39,8 @@ type node struct {
 	leaderSilent bool
 	// cannotFence says that the supervisor has failed to prove fencing. The next supervisor succeeds.
 	cannotFence bool
+	// intent is the number of what operations want from the node: see intents.
+	intent int
 }
 
 // purposes are the purposes of the commits that take time.

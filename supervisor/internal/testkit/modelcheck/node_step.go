@@ -223,9 +223,12 @@ func (t *nodeRun) tick() {
 	if t.mutant.Observe != nil {
 		t.mutant.Observe(n, o)
 	}
-	s, plan, reason := core.Decide(before, *o, p)
+	s, plan, reason := core.Observe(before, *o, p).Decide(intents(names[n.self])[n.intent].Intent)
 	if t.mutant.Decided != nil {
 		plan = t.mutant.Decided(before, *o, &s, plan)
+	}
+	if reason.Rule == "S-208" {
+		n.intent = 0 // restarts take no time here, so the standby would restart without end
 	}
 	o.Finished, o.Committed = nil, nil
 	n.state = canonicalState(s)

@@ -63,6 +63,8 @@ func (m *model) describeEvent(w *world, e event) string {
 		return fmt.Sprintf("%s receives a record from %s", name, names[n.pg.upstream])
 	case evMisses:
 		return fmt.Sprintf("%s has not seen %s for long", name, names[e.arg])
+	case evIntent:
+		return fmt.Sprintf("operations want %s from %s", intents(name)[e.arg].name, name)
 	case evResume:
 		return "an operator ends the pause"
 	}

@@ -89,6 +89,7 @@ const (
 	faultRestartPG      faultKind = "restart-pg"
 	faultRestartInPlace faultKind = "restart-in-place" // the leader restarts PostgreSQL and leads again
 	faultSchedule       faultKind = "schedule"         // a switchover or a restart begins later
+	faultProcedure      faultKind = "procedure"        // stored steps begin, or their question is answered
 	faultPause          faultKind = "pause"
 	faultResume         faultKind = "resume"
 )

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
@@ -81,6 +82,7 @@ func (j *judge) checkTransaction(w *world, by string, was, is *cluster.View) {
 		j.checkRestartInPlace(w, by, was)
 	}
 	j.checkSchedule(w, was, is)
+	j.checkProcedure(w, by, was, is)
 	if op := is.Operation.Value; op.Kind == cluster.Switchover && op.State == cluster.Pending {
 		j.planned[is.Epoch.Value.Epoch] = true
 	}
@@ -229,11 +231,14 @@ func (w *world) currentPrimary() *host {
 }
 
 // isSettled reports whether the cluster is healthy, the cohort is complete, and no operation is
-// pending.
+// pending, unless it waits for a person.
 func (w *world) isSettled() bool {
 	v := w.store.view
-	busy := v.Operation.Value.State == cluster.Pending || len(v.PendingReinits()) > 0 ||
-		v.Restart.Value.State == cluster.Pending || len(v.Schedule.Value.Waiting()) > 0
+	pending := len(operation.Pending(v))
+	if v.Procedure.Value.Question() != "" {
+		pending--
+	}
+	busy := pending > 0 || len(v.Schedule.Value.Waiting()) > 0
 	return !busy && w.isHealthy() && w.isCohortComplete()
 }
 

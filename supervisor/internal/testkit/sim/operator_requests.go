@@ -7,6 +7,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // actAsOperator sends a member a request of an operator, such as a switchover or a pause.
@@ -15,49 +16,36 @@ func (w *world) actAsOperator(h *host, what faultKind) {
 	if l == nil || h.frozen > 0 || l.o.View == nil || !w.reachesDCS(h) {
 		return
 	}
-	v := l.o.View
+	r := operation.Request{Kind: cluster.OperationKind(what)}
 	switch what {
-	case faultPause, faultResume:
-		if v.Config.Value.Paused != (what == faultPause) {
-			w.applyTransaction(
-				"operator",
-				[]cluster.Compare{{Key: cluster.KeyConfig, Rev: v.Config.Rev}},
-				[]cluster.Write{{Key: cluster.KeyConfig, Record: cluster.Config{Paused: what == faultPause}}},
-			)
-		}
-		return
+	case faultPause, faultResume, faultCancel:
 	case faultRestartPG:
-		w.requestRestart(h, w.drawRestart())
-		return
+		r.Kind, r.Restart = cluster.Restart, w.drawRestart()
 	case faultRestartInPlace:
-		w.requestRestart(h, cluster.RestartRequest{InPlace: true, Members: []string{v.Leader.Value.Holder}})
-		return
+		r.Kind, r.Restart = cluster.Restart, cluster.RestartRequest{InPlace: true, Members: []string{l.o.View.Leader.Value.Holder}}
 	case faultSchedule:
-		w.scheduleOperation(h)
-		return
-	case faultCancel:
-		op, refusal := core.CancelOperation(v, "", "operator")
-		if refusal != nil {
-			w.say("operator: cancel refused: %s", refusal.Reason)
-			return
+		r = w.drawScheduled()
+	case faultProcedure:
+		r = w.drawProcedure(l.o.View)
+	default:
+		if r.To = w.drawMember(); what == faultSwitchover && w.chance(0.3) {
+			r.To = ""
 		}
-		w.say("operator: cancels %s", op)
-		compares, writes := core.OperationChange(v, op)
-		if _, done := w.applyTransaction("operator", compares, writes); done {
-			w.judge.checkCancellation(w, op)
-		}
+		r.Force = w.quorum && what == faultFailover && w.chance(0.3)
+	}
+	r.ID, r.By = strconv.Itoa(w.judge.newSerial()), "operator"
+	c, refusal := operation.Plan(core.Recall(l.state, w.observationNow(h), h.policy), r)
+	if refusal != nil {
+		w.say("operator: %s refused: %s", r.Operation(), refusal.Reason)
 		return
 	}
-	op := cluster.Operation{ID: strconv.Itoa(w.judge.newSerial()), Kind: cluster.OperationKind(what), State: cluster.Pending}
-	if op.To = w.hosts[w.rng.Intn(len(w.hosts))].name; what == faultSwitchover && w.chance(0.3) {
-		op.To = ""
-	}
-	op.Force = w.quorum && what == faultFailover && w.chance(0.3)
-	if refusal := core.ValidateOperation(l.state, w.observationNow(h), h.policy, op); refusal != nil {
-		w.say("operator: %s to %s refused: %s", what, op.To, refusal.Reason)
+	w.say("operator: %s, %s", r.Operation(), c.Operation.State)
+	if len(c.Writes) == 0 {
 		return
 	}
-	w.say("operator: %s to %s", what, op.To)
-	compares, writes := core.OperationChange(v, op)
-	w.applyTransaction("operator", compares, writes)
+	if _, done := w.applyTransaction("operator", c.Compares, c.Writes); done && what == faultCancel {
+		w.judge.checkCancellation(w, c.Operation)
+	}
 }
+
+func (w *world) drawMember() string { return w.hosts[w.rng.Intn(len(w.hosts))].name }

@@ -5,14 +5,14 @@ package sim
 import (
 	"math/rand"
 	"slices"
-	"strconv"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 )
 
 // plannedWork contains the requests that restart PostgreSQL, or that begin later.
-var plannedWork = []faultKind{faultRestartPG, faultRestartInPlace, faultSchedule}
+var plannedWork = []faultKind{faultRestartPG, faultRestartInPlace, faultSchedule, faultProcedure}
 
 // disturbances contains faults that may happen during planned work.
 var disturbances = []faultKind{
@@ -52,42 +52,34 @@ func addPlannedWork(seed int64, faults []fault, strict bool) []fault {
 func (w *world) drawRestart() cluster.RestartRequest {
 	want := cluster.RestartRequest{InPlace: w.chance(0.3), Force: w.chance(0.3)}
 	if w.chance(0.3) {
-		want.Members = []string{w.hosts[w.rng.Intn(len(w.hosts))].name}
+		want.Members = []string{w.drawMember()}
 	}
 	return want
 }
 
-// requestRestart asks a member to restart PostgreSQL.
-func (w *world) requestRestart(h *host, want cluster.RestartRequest) {
-	l, o := h.supervisor, w.observationNow(h)
-	op := cluster.Operation{ID: strconv.Itoa(w.judge.newSerial())}
-	r, refusal := core.PlanRestart(l.state, o, h.policy, op, want)
-	if refusal != nil {
-		w.say("operator: restart refused: %s", refusal.Reason)
-		return
+// drawScheduled draws a switchover or a restart that begins later.
+func (w *world) drawScheduled() operation.Request {
+	r := operation.Request{Kind: cluster.Switchover}
+	if w.chance(0.6) {
+		r.Kind, r.Restart = cluster.Restart, w.drawRestart()
 	}
-	w.say("operator: %s", r)
-	compares, writes := core.RestartChange(o.View, r)
-	w.applyTransaction("operator", compares, writes)
+	due := w.now.Add(w.randomSpan(0, 2*cluster.Second))
+	return r.Between(int64(due), int64(due.Add(w.randomSpan(cluster.Second, 4*cluster.Second))))
 }
 
-// scheduleOperation asks a member for a switchover or a restart that begins later.
-func (w *world) scheduleOperation(h *host) {
-	x := cluster.ScheduledOperation{Operation: cluster.Operation{ID: strconv.Itoa(w.judge.newSerial()), Kind: cluster.Switchover}}
-	if w.chance(0.6) {
-		x.Kind, x.Restart = cluster.Restart, w.drawRestart()
+// drawProcedure answers the question of a procedure, or else draws the steps of a new one.
+func (w *world) drawProcedure(v *cluster.View) operation.Request {
+	if p := v.Procedure.Value; p.Question() != "" {
+		return operation.Request{Kind: operation.Confirm, To: p.ID, From: p.Question()}
 	}
-	x.Due = int64(w.now.Add(w.randomSpan(0, 2*cluster.Second)))
-	x.Until = x.Due + int64(w.randomSpan(cluster.Second, 4*cluster.Second))
-	o := w.observationNow(h)
-	s, refusal := core.AddToSchedule(h.supervisor.state, o, h.policy, x)
-	if refusal != nil {
-		w.say("operator: schedule refused: %s", refusal.Reason)
-		return
+	r := operation.Request{Kind: operation.Procedure}
+	for range 1 + w.rng.Intn(3) {
+		steps := []cluster.Step{
+			{Kind: cluster.Switchover}, {Kind: cluster.Restart, Restart: w.drawRestart()}, {Question: "go on?"},
+		}
+		r.Steps = append(r.Steps, steps[w.rng.Intn(len(steps))])
 	}
-	w.say("operator: %s in %s", x, cluster.Instant(x.Due).Sub(w.now))
-	compares, writes := core.ScheduleChange(o.View, s)
-	w.applyTransaction("operator", compares, writes)
+	return r
 }
 
 // observationNow returns what the supervisor of a host observes now.
@@ -136,5 +128,23 @@ func (j *judge) checkRestartInPlace(w *world, by string, was *cluster.View) {
 	restarts := op.State == cluster.Pending && op.Kind == cluster.Switchover && op.From == op.To
 	if j.undisturbed && restarts && op.To != "" && by != op.To {
 		j.fail(w, "%s takes over while %s restarts PostgreSQL in place", by, op.To)
+	}
+}
+
+// checkProcedure checks that the steps of a procedure begin in their order, each once, and none
+// after the end or without an answer.
+func (j *judge) checkProcedure(w *world, by string, was, is *cluster.View) {
+	old, now := was.Procedure.Value, is.Procedure.Value
+	if is.Procedure.Rev == was.Procedure.Rev || now.ID != old.ID {
+		return
+	}
+	began := now.Done == old.Done && now.StepBegun && !old.StepBegun
+	switch {
+	case old.State != cluster.Pending:
+		j.fail(w, "%s changes procedure %s after its end", by, old.ID)
+	case old.Question() != "" && by != "operator":
+		j.fail(w, "%s does not wait for the answer of procedure %s", by, old.ID)
+	case now.State == cluster.Pending && !began && now.Done != old.Done+1:
+		j.fail(w, "%s repeats or skips a step of procedure %s", by, old.ID)
 	}
 }

@@ -7,12 +7,14 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/operation"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel"
 )
 
 // supervisor is one process of the supervisor.
 type supervisor struct {
 	state        core.State
+	engine       operation.Engine
 	o            core.Observation
 	rule         cluster.RuleID
 	lanes        map[string]bool
@@ -124,7 +126,7 @@ func (w *world) tick(h *host) {
 	o.Heard, o.Probe = slices.Clone(l.peers.heard), l.peers.probe
 	o.Unstored, o.Unreached = l.unstored, w.checkHealthOfOthers(h)
 	o.SelfTest = w.selfTest(h)
-	s, plan, reason := core.Decide(l.state, w.mutant.changeObservation(o), h.policy)
+	s, plan, reason := l.engine.Decide(l.state, w.mutant.changeObservation(o), h.policy)
 	if l.crashAfter != nil && *l.crashAfter < 0 {
 		w.crashSupervisor(h)
 		return

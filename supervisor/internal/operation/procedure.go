@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+)
+
+// procedure is an operation that consists of stored steps. A step is a question for a person, or a
+// request that the engine makes like an operator. One transaction begins a step and records this, so
+// that a step is carried out at most once, whichever supervisors restart.
+type procedure struct{ cluster.Procedure }
+
+const (
+	// stepSeparator is between the ID of a procedure and the number of a step in the step's ID.
+	stepSeparator = "."
+	mostSteps     = 100
+)
+
+// procedureOf returns the planner for a kind of operation that consists of steps. Each step is
+// checked when its turn has come, because earlier steps change the cluster.
+func procedureOf(stepsOf func(core.Situation, Request) ([]cluster.Step, *cluster.Refusal)) planner {
+	return func(x core.Situation, r Request) (Change, *cluster.Refusal) {
+		if other, found := findPending(x.View, anyRun); found {
+			return refuse("%s is under way: wait for the end, or run pgvigil cancel", other)
+		}
+		steps, refusal := stepsOf(x, r)
+		if refusal != nil {
+			return Change{}, refusal
+		}
+		if len(steps) > mostSteps {
+			return refuse("an operation cannot have more than %d steps", mostSteps)
+		}
+		for _, s := range steps {
+			if s.Question == "" && !slices.Contains(stepKinds(), s.Kind) {
+				return refuse("%q cannot be a step", s.Kind)
+			}
+		}
+		p := procedure{cluster.Procedure{Operation: r.Operation(), Steps: steps}}
+		return Change{Operation: p.Operation, Transaction: p.rewrite(x.View, p.Operation), Steps: steps}, nil
+	}
+}
+
+func stepKinds() []cluster.OperationKind {
+	return []cluster.OperationKind{cluster.Switchover, cluster.Restart, cluster.Reinit, Pause, Resume, Forget}
+}
+
+// stepID is the ID of the operation of the current step.
+func (p procedure) stepID() string { return p.ID + stepSeparator + strconv.Itoa(int(p.Done)+1) }
+
+// rewrite also ends the current step with the procedure, unless it is too late for that.
+func (p procedure) rewrite(v *cluster.View, op cluster.Operation) cluster.Transaction {
+	p.Operation = op
+	t := cluster.Replace(cluster.KeyProcedure, v.Procedure.Rev, p.Procedure)
+	step, found := findPending(v, func(r Run) bool { return r.ID == p.stepID() && !r.Begun })
+	if found && op.State == cluster.Failed {
+		return t.And(ended(v, step, step.Operation, cluster.Failed, op.Result))
+	}
+	return t
+}
+
+// next returns the transaction that records the end of the current step.
+func (p procedure) next(v *cluster.View) cluster.Transaction {
+	p.Done, p.StepBegun = p.Done+1, false
+	return p.rewrite(v, p.Operation)
+}
+
+// planConfirm answers the question of a procedure. Request.From repeats the question, so that an
+// answer that is sent twice does not answer the next one.
+func planConfirm(x core.Situation, r Request) (Change, *cluster.Refusal) {
+	p := procedure{x.View.Procedure.Value}
+	if p.ID != r.To || p.Question() == "" || p.Question() != r.From {
+		return refuse("no operation with the ID %s asks this question", r.To)
+	}
+	return done(r, p.next(x.View))
+}
+
+func (procedure) want(core.Situation, *core.Intent) {}
+
+// progress has no time limit for a question, nor for a step that is under way and has its own.
+func (p procedure) progress(x core.Situation) (step string, working bool) {
+	return p.stepID(), p.Question() != "" || find(x.View, p.stepID()).State == cluster.Pending
+}
+
+// othersAdvanceAfter is how long other members leave the next step to the leader. There may be no
+// leader, or one of an earlier release, which does not know procedures.
+const othersAdvanceAfter = 2 * cluster.Second
+
+func (p procedure) advance(t tick) cluster.Transaction {
+	switch {
+	case p.Question() != "", !t.Leads() && t.Now.Sub(t.since) < othersAdvanceAfter:
+		return cluster.Transaction{}
+	case int(p.Done) >= len(p.Steps):
+		return ended(t.View, p, p.Operation, cluster.Done, "all steps are done")
+	case !p.StepBegun:
+		return p.beginStep(t)
+	}
+	switch step := find(t.View, p.stepID()); step.State {
+	case cluster.Pending:
+		return cluster.Transaction{}
+	case cluster.Done:
+		return p.next(t.View)
+	default:
+		return p.fail(t.View, cmp.Or(step.Result, "another operation has replaced it"))
+	}
+}
+
+// beginStep requests the current step. It repeats a refused request until the procedure is overdue,
+// because the cluster may need a moment after the last step.
+func (p procedure) beginStep(t tick) cluster.Transaction {
+	s := p.Steps[p.Done]
+	c, refusal := Plan(t.Situation, Request{
+		Kind: s.Kind, From: s.From, To: s.To, Restart: s.Restart, ID: p.stepID(), At: t.Wall, By: p.By,
+	})
+	switch {
+	case refusal != nil && t.IsOverdue(t.since, t.Leads()):
+		return p.fail(t.View, refusal.Reason)
+	case refusal != nil:
+		return cluster.Transaction{}
+	case c.Operation.State == cluster.Done:
+		return c.And(p.next(t.View))
+	}
+	p.StepBegun = true
+	return c.And(p.rewrite(t.View, p.Operation))
+}
+
+func (p procedure) fail(v *cluster.View, why string) cluster.Transaction {
+	result := fmt.Sprintf("step %d of %d, %s: %s", p.Done+1, len(p.Steps), p.Steps[p.Done].Kind, why)
+	return ended(v, p, p.Operation, cluster.Failed, result)
+}
+
+func (p procedure) whenCancelled(*cluster.View) string {
+	return fmt.Sprintf(" after %d of %d steps", p.Done, len(p.Steps))
+}
