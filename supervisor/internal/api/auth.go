@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/secretfile"
+	"github.com/pgvigil/pgvigil/supervisor/internal/api/listener"
 )
 
 // Auth says who may do what. With the zero value, everybody may read, but only callers at the Unix
@@ -120,7 +121,7 @@ func (s *Server) checkReadAccess(r *http.Request) *failure {
 // the role that is needed, it returns a failure with the reason. After too many wrong passwords
 // from one address, it refuses that address for a while.
 func (s *Server) authorizeRequest(r *http.Request, needed Role) (string, *failure) {
-	from, now := hostOf(r.RemoteAddr), s.config.Now()
+	from, now := listener.HostOf(r.RemoteAddr), s.config.Now()
 	if s.attempts.isBlocked(from, now) {
 		return "", &failure{
 			code:   http.StatusTooManyRequests,

@@ -57,7 +57,7 @@ func TestFlood(t *testing.T) {
 // ended.
 func countSteps(t *testing.T, ended <-chan error) (steps int) {
 	t.Helper()
-	l := listener(t)
+	l := loopback(t)
 	defer l.Close()
 	go func() {
 		if conn, err := l.Accept(); err == nil {

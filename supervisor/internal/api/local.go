@@ -6,14 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"net/http"
-	"os"
 	"os/user"
 	"strconv"
 
-	"golang.org/x/sys/unix"
+	"github.com/pgvigil/pgvigil/supervisor/internal/api/listener"
 )
 
 // SocketFile is the name of the Unix socket in run_dir.
@@ -27,19 +25,12 @@ var PeerContextKey = &struct{ name string }{"peer's user id"}
 // At this socket the kernel tells the server which user is calling. Only root and the user of the
 // supervisor may make changes there, and they need no password.
 func (s *Server) ServeLocal(path string) error {
-	// A killed supervisor may have left its socket.
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("api socket: %w", err)
-	}
-	listener, err := net.Listen("unix", path)
+	socket, err := listener.Unix(path)
 	if err != nil {
 		return fmt.Errorf("api socket: %w", err)
 	}
-	if err := os.Chmod(path, 0o600); err != nil {
-		return errors.Join(fmt.Errorf("api socket: %w", err), listener.Close())
-	}
 	go func() {
-		if err := s.server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		if err := s.server.Serve(socket); !errors.Is(err, http.ErrServerClosed) {
 			s.config.Log.Error("api socket is not served any more", "error", err)
 		}
 	}()
@@ -48,19 +39,10 @@ func (s *Server) ServeLocal(path string) error {
 
 // withPeerUID adds the caller's user ID to the context of a connection to the Unix socket.
 func withPeerUID(ctx context.Context, conn net.Conn) context.Context {
-	c, ok := conn.(*net.UnixConn)
-	if !ok {
-		return ctx
+	if local, ok := conn.(*net.UnixConn); ok {
+		return context.WithValue(ctx, PeerContextKey, listener.PeerUID(local))
 	}
-	uid := -1 // an ID that no user has, in case the kernel does not tell the user
-	if raw, err := c.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) {
-			if cred, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil {
-				uid = int(cred.Uid)
-			}
-		})
-	}
-	return context.WithValue(ctx, PeerContextKey, uid)
+	return ctx
 }
 
 // localUserID returns the user ID of a caller at the Unix socket.

@@ -13,6 +13,7 @@ import (
 	"github.com/agext/levenshtein"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/console"
+	"github.com/pgvigil/pgvigil/supervisor/internal/api/listener"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 )
 
@@ -47,11 +48,11 @@ func (s *Server) buildRoutes() map[string]*route {
 
 func (s *Server) documentRoutes() map[string]map[string]http.HandlerFunc {
 	get := func(h http.HandlerFunc) map[string]http.HandlerFunc {
-		return map[string]http.HandlerFunc{http.MethodGet: s.requireReader(s.turns.inTurn(h))}
+		return map[string]http.HandlerFunc{http.MethodGet: s.requireReader(s.turns.InTurn(h))}
 	}
 	// Plans wait for PostgreSQL. They take turns among themselves, and keep no other request waiting.
-	planTurns := newWorkTurns()
-	plan := func(h http.HandlerFunc) http.HandlerFunc { return s.requireReader(planTurns.inTurn(h)) }
+	planTurns := listener.NewWorkTurns()
+	plan := func(h http.HandlerFunc) http.HandlerFunc { return s.requireReader(planTurns.InTurn(h)) }
 	return map[string]map[string]http.HandlerFunc{
 		livenessPath: {http.MethodGet: s.serveLiveness, http.MethodOptions: s.serveLiveness},
 		"/patroni":   get(s.servePatroniStatus),
@@ -88,7 +89,7 @@ func (s *Server) documentRoutes() map[string]map[string]http.HandlerFunc {
 		},
 		"/v1/operations": get(s.serveV1Operations),
 		"/v1/settings": {
-			http.MethodGet:   s.requireReader(s.turns.inTurn(s.serveV1Settings)),
+			http.MethodGet:   s.requireReader(s.turns.InTurn(s.serveV1Settings)),
 			http.MethodPatch: s.requireRole(Admin, s.serveSettingsChange),
 		},
 		"/v1/members": {http.MethodDelete: s.requireRole(Admin, s.serveForgetMember)},
@@ -120,7 +121,7 @@ func allowedMethods(methods map[string]http.HandlerFunc) string {
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// A client can send its requests without a pause. Then each connection waits here for the others.
-	s.requestTurns.take()()
+	s.requestTurns.Take()()
 	rt := s.findRoute(r.URL.Path)
 	switch {
 	case s.lacksTLS(r):

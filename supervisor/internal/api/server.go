@@ -19,8 +19,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/api/listener"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/deadman"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
 )
@@ -91,7 +93,7 @@ type Server struct {
 	submitSlot chan struct{}
 	attempts   failedLogins
 	// turns limit the expensive work, and requestTurns limit all requests.
-	turns, requestTurns *turns
+	turns, requestTurns *listener.Turns
 	streams             *streams
 	disks               disks
 	server              *http.Server
@@ -102,14 +104,14 @@ type Server struct {
 // New returns a server that does not listen yet.
 func New(c Config) *Server {
 	if c.Now == nil {
-		c.Now = readBoottime
+		c.Now = func() cluster.Instant { return cluster.Instant(deadman.BootNow()) }
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	s := &Server{
-		config: c, submitSlot: make(chan struct{}, 1), turns: newWorkTurns(), requestTurns: newRequestTurns(),
-		streams: newStreams(), done: make(chan error, 1),
+		config: c, submitSlot: make(chan struct{}, 1), streams: newStreams(), done: make(chan error, 1),
+		turns: listener.NewWorkTurns(), requestTurns: listener.NewRequestTurns(),
 	}
 	s.routes = s.buildRoutes()
 	return s
@@ -117,7 +119,7 @@ func New(c Config) *Server {
 
 // Serve starts to serve at an open listener, until Close. It returns an error if the certificates
 // cannot be used.
-func (s *Server) Serve(listener net.Listener) error {
+func (s *Server) Serve(socket net.Listener) error {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	s.server = &http.Server{
@@ -133,26 +135,11 @@ func (s *Server) Serve(listener net.Listener) error {
 		ErrorLog:                     slog.NewLogLogger(s.config.Log.Handler(), slog.LevelDebug),
 	}
 	s.server.RegisterOnShutdown(s.streams.close)
-	if err := s.configureTLS(); err != nil {
-		return errors.Join(err, listener.Close())
+	var err error
+	if s.listener, err = listener.Guard(s.server, socket, s.config.TLS.certificates(), s.turns, s.config.Log); err != nil {
+		return errors.Join(err, socket.Close())
 	}
-	admitted := newConnLimiter(listener, s.turns, s.config.Log)
-	s.server.ConnState = admitted.trackState
-	s.listener = admitted
 	go s.serveConnections()
-	return nil
-}
-
-func (s *Server) configureTLS() error {
-	if s.config.TLS == nil {
-		return nil
-	}
-	keeper := newCertReloader(*s.config.TLS, s.config.Log)
-	config, err := keeper.loadFirst()
-	if err != nil {
-		return err
-	}
-	s.server.TLSConfig = config
 	return nil
 }
 
@@ -163,12 +150,7 @@ func (s *Server) serveConnections() {
 		case <-time.After(readyTimeout):
 		}
 	}
-	var err error
-	if s.config.TLS == nil {
-		err = s.server.Serve(s.listener)
-	} else {
-		err = s.server.Serve(newMixedListener(s.listener, s.server.TLSConfig))
-	}
+	err := s.server.Serve(s.listener)
 	if errors.Is(err, http.ErrServerClosed) {
 		err = nil
 	}

@@ -31,7 +31,7 @@ func open(t testing.TB, c api.Config) *api.Server {
 		c.Now = func() cluster.Instant { return apitest.Now }
 	}
 	s := api.New(c)
-	if err := s.Serve(listener(t)); err != nil {
+	if err := s.Serve(loopback(t)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -47,7 +47,7 @@ func open(t testing.TB, c api.Config) *api.Server {
 	return s
 }
 
-func listener(t testing.TB) net.Listener {
+func loopback(t testing.TB) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

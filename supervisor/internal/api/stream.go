@@ -211,7 +211,7 @@ func (s *Server) nextFrameOrGap(last *frame, repeat bool) (next *frame) {
 // nextFrame returns the present state. It returns nil if the state is the same as in the last
 // frame, unless repeat is true.
 func (s *Server) nextFrame(last *frame, repeat bool) *frame {
-	defer s.turns.take()()
+	defer s.turns.Take()()
 	v := s.currentView()
 	now := s.describeStatus(v)
 	next := &frame{replaced: make(chan struct{}), steady: now.withoutClocks()}

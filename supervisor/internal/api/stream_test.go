@@ -62,7 +62,7 @@ func TestStream(t *testing.T) {
 		Source: source, Now: func() cluster.Instant { return apitest.Now },
 		Events: func() []events.Record { return *records.Load() },
 	})
-	if err := server.Serve(listener(t)); err != nil {
+	if err := server.Serve(loopback(t)); err != nil {
 		t.Fatal(err)
 	}
 	next := follow(t, server)

@@ -4,13 +4,9 @@ package api
 
 import (
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
-	"fmt"
-	"log/slog"
-	"os"
-	"sync"
-	"time"
+	"net/http"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/api/listener"
 )
 
 // TLS names the files for HTTPS. The server reads the files again when they change.
@@ -26,115 +22,48 @@ type TLS struct {
 	PlainText bool
 }
 
-// recheckInterval is the shortest interval between two checks whether the files have changed. The
-// server checks when a client connects.
-const recheckInterval = time.Second
-
-// certReloader reads the TLS configuration from files, and reads them again when they change. If
-// the new files cannot be used, the old configuration stays in force.
-type certReloader struct {
-	files TLS
-	log   *slog.Logger
-
-	mu      sync.Mutex
-	checked time.Time
-	stamp   string
-	config  *tls.Config
-}
-
-func newCertReloader(files TLS, log *slog.Logger) *certReloader {
-	return &certReloader{files: files, log: log}
-}
-
-// loadFirst reads the files for the first time.
-func (k *certReloader) loadFirst() (*tls.Config, error) {
-	k.stamp, k.checked = k.files.fileStamp(), time.Now()
-	config, err := k.files.loadConfig()
-	if err != nil {
-		return nil, err
+func (t *TLS) certificates() *listener.Certificates {
+	if t == nil {
+		return nil
 	}
-	k.config = config
-	return &tls.Config{
-		MinVersion: tls.VersionTLS12,
-		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-			return k.currentConfig(), limitHandshake(hello)
-		},
-		// Nothing calls this function, because GetConfigForClient returns a complete configuration.
-		// It is here because net/http demands a certificate.
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &k.currentConfig().Certificates[0], nil },
-	}, nil
-}
-
-func (k *certReloader) currentConfig() *tls.Config {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if now := time.Now(); now.Sub(k.checked) >= recheckInterval {
-		k.checked = now
-		k.reloadIfChanged()
-	}
-	return k.config
-}
-
-func (k *certReloader) reloadIfChanged() {
-	stamp := k.files.fileStamp()
-	if stamp == k.stamp {
-		return
-	}
-	k.stamp = stamp
-	config, err := k.files.loadConfig()
-	if err != nil {
-		k.log.Warn("api certificates cannot be read again, the old ones stay in force", "error", err)
-		return
-	}
-	k.config = config
-	k.log.Info("api certificates read again")
-}
-
-// fileStamp returns a text that changes when one of the files changes.
-func (t TLS) fileStamp() string {
-	stamp := ""
-	for _, name := range []string{t.CertFile, t.KeyFile, t.ClientCAFile} {
-		if info, err := os.Stat(name); err == nil {
-			stamp += fmt.Sprintf("%s %d %d\n", name, info.ModTime().UnixNano(), info.Size())
-		}
-	}
-	return stamp
-}
-
-func (t TLS) loadConfig() (*tls.Config, error) {
-	cert, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)
-	if err != nil {
-		return nil, fmt.Errorf("api certificate %s: %w", t.CertFile, err)
-	}
-	config := &tls.Config{
-		MinVersion:   tls.VersionTLS12,
-		Certificates: []tls.Certificate{cert},
-		NextProtos:   []string{"http/1.1"},
-	}
-	if !t.Verify.requestsCertificate() {
-		return config, nil
-	}
-	if config.ClientCAs, err = loadClientCAs(t.ClientCAFile); err != nil {
-		return nil, err
-	}
-	config.ClientAuth = tls.VerifyClientCertIfGiven
+	files := &listener.Certificates{CertFile: t.CertFile, KeyFile: t.KeyFile, ClientCAFile: t.ClientCAFile}
 	if t.Verify == VerifyRequired {
-		config.ClientAuth = tls.RequireAndVerifyClientCert
+		files.ClientAuth = tls.RequireAndVerifyClientCert
+	} else if t.Verify.requestsCertificate() {
+		files.ClientAuth = tls.VerifyClientCertIfGiven
 	}
-	return config, nil
+	return files
 }
 
-func loadClientCAs(file string) (*x509.CertPool, error) {
-	if file == "" {
-		return nil, errors.New("api client authorities: verifying clients needs a CA file")
+const livenessPath = "/liveness"
+
+// lacksTLS reports whether a request came over the network without the TLS that this server asks
+// for.
+func (s *Server) lacksTLS(r *http.Request) bool {
+	_, local := localUserID(r)
+	return s.config.TLS != nil && !s.config.TLS.PlainText && r.TLS == nil && !local
+}
+
+// serveWithoutTLS answers a health check with its status code only, so that the load balancers of a
+// site keep working when the port gets TLS. It refuses everything else, and reads no password.
+func (s *Server) serveWithoutTLS(w http.ResponseWriter, r *http.Request, rt *route) {
+	reads := r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+	switch {
+	case s.config.TLS.Verify == VerifyRequired:
+		demandTLS(w, `this port needs HTTPS and a client certificate, also for health checks (verify_client = "required")`)
+	case reads && r.URL.Path == livenessPath:
+		s.serveLiveness(w, r)
+	case reads && rt != nil && rt.check != nil:
+		codeOnly := *r
+		codeOnly.Method = http.MethodHead
+		s.serveHealthCheck(w, &codeOnly, rt)
+	default:
+		demandTLS(w, "this port answers only health checks over plain HTTP: use https:// for everything else")
 	}
-	pem, err := os.ReadFile(file)
-	if err != nil {
-		return nil, fmt.Errorf("api client authorities: %w", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("api client authorities %s: no certificate in it", file)
-	}
-	return pool, nil
+}
+
+func demandTLS(w http.ResponseWriter, reason string) {
+	w.Header().Set("Upgrade", "TLS/1.2, HTTP/1.1")
+	w.Header().Set("Connection", "close")
+	writeError(w, http.StatusUpgradeRequired, reason)
 }

@@ -219,7 +219,7 @@ func TestUnusableCertificates(t *testing.T) {
 		files := a.files(t, "server")
 		spoil(&files)
 		s := api.New(api.Config{Source: published(nil), TLS: &files})
-		if err := s.Serve(listener(t)); err == nil {
+		if err := s.Serve(loopback(t)); err == nil {
 			t.Error(errors.Join(errors.New("opened"), s.Close(t.Context())))
 		}
 	}
@@ -254,7 +254,11 @@ func TestPlainTextToo(t *testing.T) {
 			t.Errorf("%s: %d, want %d", url, got, want)
 		}
 	}
-	idle(t, server, "127.0.0.1", 1) // an idle connection must not block the listener
+	idle, err := net.Dial("tcp", server.Addr().String()) // an idle connection must not block the listener
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer idle.Close()
 	if got := raw(t, server, "GET /primary HTTP/1.0\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.0 200 OK") {
 		t.Errorf("got %q", got)
 	}

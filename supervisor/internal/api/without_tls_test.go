@@ -80,7 +80,7 @@ func TestAcceptsAgain(t *testing.T) {
 	a := newAuthority(t)
 	files := a.files(t, "server")
 	server := api.New(api.Config{Source: published(nil), TLS: &files})
-	if err := server.Serve(&starvedListener{Listener: listener(t)}); err != nil {
+	if err := server.Serve(&starvedListener{Listener: loopback(t)}); err != nil {
 		t.Fatal(err)
 	}
 	client := a.client(t, false)

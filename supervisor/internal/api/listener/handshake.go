@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package api
+package listener
 
 import (
 	"crypto/tls"
@@ -51,7 +51,7 @@ func (g *limitedConn) Read(b []byte) (int, error) {
 // takeTurn waits for the turn of this connection. A closed connection gives it back at once,
 // because nothing else would end it.
 func (g *limitedConn) takeTurn() {
-	end := g.turns.take()
+	end := g.turns.Take()
 	g.turn.Store(&end)
 	if g.closed.Load() {
 		g.endTurn()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package api
+package listener
 
 import (
 	"log/slog"
@@ -30,7 +30,7 @@ const (
 type connLimiter struct {
 	net.Listener
 	total, perAddress int
-	turns             *turns
+	turns             *Turns
 	log               *slog.Logger
 
 	mu     sync.Mutex
@@ -48,14 +48,14 @@ type limitedConn struct {
 	// closed is true if the server has closed the connection, also to make room for another one.
 	closed atomic.Bool
 	// turns is shared by all connections. turn ends the turn of this connection if it has the turn.
-	turns       *turns
+	turns       *Turns
 	turn        atomic.Pointer[func()]
 	inHandshake atomic.Bool
 }
 
 // newConnLimiter returns a listener that uses at most a quarter of the file descriptors that the
 // process may open. The rest is for everything else.
-func newConnLimiter(l net.Listener, t *turns, log *slog.Logger) *connLimiter {
+func newConnLimiter(l net.Listener, t *Turns, log *slog.Logger) *connLimiter {
 	a := &connLimiter{
 		Listener:   l,
 		total:      maxConnections,
@@ -83,7 +83,7 @@ func (a *connLimiter) Accept() (net.Conn, error) {
 
 // addConn counts a connection. It closes another connection if there are too many.
 func (a *connLimiter) addConn(conn net.Conn) *limitedConn {
-	g := &limitedConn{Conn: conn, from: hostOf(conn.RemoteAddr().String()), changedAt: time.Now(), turns: a.turns}
+	g := &limitedConn{Conn: conn, from: HostOf(conn.RemoteAddr().String()), changedAt: time.Now(), turns: a.turns}
 	g.release = sync.OnceFunc(func() { a.removeConn(g) })
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -155,9 +155,9 @@ func (g *limitedConn) Close() error {
 	return g.Conn.Close()
 }
 
-// hostOf returns the address in "address:port" without its IPv6 zone. It returns the zero value if
+// HostOf returns the address in "address:port" without its IPv6 zone. It returns the zero value if
 // there is no address. A host can use all IPv6 addresses of its network, so these count as one.
-func hostOf(address string) netip.Addr {
+func HostOf(address string) netip.Addr {
 	a, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return netip.Addr{}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package api
+package listener
 
 import (
 	"crypto/tls"
@@ -10,10 +10,12 @@ import (
 )
 
 // mixedListener is a listener that accepts HTTPS and HTTP at the same port. The first byte that a
-// client sends shows which protocol the client uses. serveWithoutTLS limits what HTTP may do.
+// client sends shows which protocol the client uses. The handler limits what HTTP may do.
 type mixedListener struct {
 	net.Listener
 	config *tls.Config
+	// patience is how long a client may take to send its first byte.
+	patience time.Duration
 
 	ready  chan net.Conn
 	failed chan error
@@ -25,9 +27,10 @@ type mixedListener struct {
 // with this byte.
 const tlsHandshake = 0x16
 
-func newMixedListener(l net.Listener, config *tls.Config) *mixedListener {
+func newMixedListener(l net.Listener, config *tls.Config, patience time.Duration) *mixedListener {
 	m := &mixedListener{
-		Listener: l, config: config, ready: make(chan net.Conn), failed: make(chan error), ended: make(chan struct{}),
+		Listener: l, config: config, patience: patience,
+		ready: make(chan net.Conn), failed: make(chan error), ended: make(chan struct{}),
 	}
 	m.end = sync.OnceFunc(func() { close(m.ended) })
 	go m.acceptConnections()
@@ -55,7 +58,7 @@ func (m *mixedListener) acceptConnections() {
 // with TLS if the client uses TLS.
 func (m *mixedListener) detectProtocol(conn net.Conn) {
 	first := make([]byte, 1)
-	_ = conn.SetReadDeadline(time.Now().Add(readHeaderTimeout))
+	_ = conn.SetReadDeadline(time.Now().Add(m.patience))
 	if _, err := conn.Read(first); err != nil {
 		_ = conn.Close()
 		return

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package api
+package listener
 
 import (
 	"bytes"
@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// turns lets the REST interface do one piece of work at a time. When the interface has worked for
+// Turns lets the REST interface do one piece of work at a time. When the interface has worked for
 // some time without a gap, it pauses, so that everything else can run.
 //
 // The Go runtime treats all goroutines alike. Without turns, 200 clients that begin a handshake at
 // the same time would delay each step of the loop by 200 handshakes. Then the leader could not
 // renew its leadership in time.
-type turns struct {
+type Turns struct {
 	busy chan struct{} // contains a value while somebody has the turn
 
 	// busyLimit is how long the interface may work without a gap, and pause is how long it pauses
@@ -29,21 +29,21 @@ type turns struct {
 // workGap is the shortest time without a turn that counts as a gap.
 const workGap = time.Millisecond
 
-// newWorkTurns returns the turns for expensive work: a TLS handshake or a document.
-func newWorkTurns() *turns {
-	return &turns{busy: make(chan struct{}, 1), busyLimit: 4 * time.Millisecond, pause: time.Millisecond}
+// NewWorkTurns returns the turns for expensive work: a TLS handshake or a document.
+func NewWorkTurns() *Turns {
+	return &Turns{busy: make(chan struct{}, 1), busyLimit: 4 * time.Millisecond, pause: time.Millisecond}
 }
 
-// newRequestTurns returns the turns for requests. A request costs little, and a load balancer may
+// NewRequestTurns returns the turns for requests. A request costs little, and a load balancer may
 // send many. The short pause is enough for the Go runtime to notice what else has arrived from the
 // network: it looks there only when no goroutine can run, or every 10 ms.
-func newRequestTurns() *turns {
-	return &turns{busy: make(chan struct{}, 1), busyLimit: time.Millisecond, pause: 50 * time.Microsecond}
+func NewRequestTurns() *Turns {
+	return &Turns{busy: make(chan struct{}, 1), busyLimit: time.Millisecond, pause: 50 * time.Microsecond}
 }
 
-// take waits for the turn. The caller must call the returned function before it waits for anything
+// Take waits for the turn. The caller must call the returned function before it waits for anything
 // else, and exactly once.
-func (t *turns) take() (end func()) {
+func (t *Turns) Take() (end func()) {
 	t.busy <- struct{}{}
 	begun := time.Now()
 	if begun.Sub(t.lastEnd) > workGap {
@@ -52,7 +52,7 @@ func (t *turns) take() (end func()) {
 	return t.end
 }
 
-func (t *turns) end() {
+func (t *Turns) end() {
 	t.lastEnd = time.Now()
 	if t.lastEnd.Sub(t.busySince) < t.busyLimit {
 		<-t.busy
@@ -62,13 +62,13 @@ func (t *turns) end() {
 	time.AfterFunc(t.pause, func() { <-t.busy })
 }
 
-// inTurn returns a handler that waits for its turn before it makes a document. The server sends the
+// InTurn returns a handler that waits for its turn before it makes a document. The server sends the
 // document after the turn, because a client may be slow to read it.
-func (t *turns) inTurn(next http.HandlerFunc) http.HandlerFunc {
+func (t *Turns) InTurn(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		out := heldResponse{ResponseWriter: w}
 		func() {
-			defer t.take()()
+			defer t.Take()()
 			next(&out, r)
 		}()
 		out.send()
