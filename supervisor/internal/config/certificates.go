@@ -83,13 +83,7 @@ func (d *decoder) readCertificates(c *Config, root *decoded) {
 	c.Certificates = &Certificates{at: b.placeOf("secret_file")}
 	b.fill(c.Certificates)
 	c.Certificates.Directory = d.readDirectory(b, "directory", filepath.Join(c.StateDir, "certificates"))
-	if b.isSet("secret_file") && !filepath.IsAbs(c.Certificates.SecretFile) {
-		d.diags.errorf(
-			b.placeOf("secret_file"),
-			`"secret_file" must be an absolute path`,
-			"A relative path would depend on the directory in which the supervisor is started.",
-		)
-	}
+	d.checkAbsolute(b, "secret_file")
 	for _, name := range c.Certificates.Names {
 		if !cluster.ValidHost(name) {
 			d.diags.errorf(

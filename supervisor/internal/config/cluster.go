@@ -182,15 +182,8 @@ func (d *decoder) readDirectory(root *decoded, name, standard string) string {
 	if !root.seen[name] {
 		return standard
 	}
-	dir := root.text(name)
-	if root.isSet(name) && !filepath.IsAbs(dir) {
-		d.diags.errorf(
-			root.placeOf(name),
-			fmt.Sprintf("%q must be an absolute path", name),
-			"A relative path would depend on the directory in which the supervisor is started.",
-		)
-	}
-	return filepath.Clean(dir)
+	d.checkAbsolute(root, name)
+	return filepath.Clean(root.text(name))
 }
 
 // defaultPluginDir returns the directory "plugins" beside the running program. If there is none, it

@@ -44,14 +44,7 @@ func (c conversion) convertValue(v cty.Value) bool {
 // refuseValue reports which kind of value was expected. It does not show the value, because the
 // value may be a secret. The message shows the source line anyway, without secrets.
 func (c conversion) refuseValue(at hcl.Range, expected, hint string) bool {
-	c.diags.Append(
-		Diagnostic{
-			Error,
-			fmt.Sprintf("Wrong value for %q", c.attribute.Name),
-			joinSentences("It must be "+expected+".", hint),
-			rangeOf(at),
-		},
-	)
+	c.diags.errorf(at, fmt.Sprintf("Wrong value for %q", c.attribute.Name), joinSentences("It must be "+expected+".", hint))
 	return false
 }
 

@@ -4,7 +4,6 @@ package config
 
 import (
 	"encoding/json"
-	"fmt"
 	"strconv"
 
 	"github.com/hashicorp/hcl/v2"
@@ -18,19 +17,13 @@ func (c *Config) DecodePlugin(block PluginBlock, schema Block) ([]byte, PathInde
 	diags := &Diagnostics{sources: c.sources}
 	paths := PathIndex{root: block.header, places: map[string]hcl.Range{}}
 	if block.body == nil {
-		diags.Append(
-			Diagnostic{
-				Severity: Error,
-				Summary:  "No such block",
-				Detail:   fmt.Sprintf("The configuration has no block for the plugin %q.", block.Name),
-			},
-		)
+		diags.errorf(hcl.Range{}, "No such block", "The configuration has no block for the plugin %q.", block.Name)
 		return nil, paths, diags
 	}
 	d := c.loader.newDecoder(c.sources, diags)
 	body := d.decodeBody(&schema, block.pluginBody(), block.header, block.String())
 	paths.addBody(body, nil)
-	diags.sortAndDeduplicate()
+	diags.sortByPlace()
 	if diags.HasErrors() {
 		return nil, paths, diags
 	}

@@ -172,19 +172,13 @@ func (d *Diagnostics) appendHCL(diags hcl.Diagnostics) {
 	}
 }
 
-// sortAndDeduplicate sorts the findings by file and position, and removes duplicates.
-func (d *Diagnostics) sortAndDeduplicate() *Diagnostics {
+// sortByPlace sorts the findings by file, in the order of loading, and by their place in the file.
+func (d *Diagnostics) sortByPlace() *Diagnostics {
 	slices.SortStableFunc(d.List, func(a, b Diagnostic) int {
 		return cmp.Or(
 			cmp.Compare(d.sources.loadOrder(a.Range.File), d.sources.loadOrder(b.Range.File)),
 			cmp.Compare(a.Range.Start.Byte, b.Range.Start.Byte),
 		)
-	})
-	seen := make(map[Diagnostic]bool, len(d.List))
-	d.List = slices.DeleteFunc(d.List, func(x Diagnostic) bool {
-		again := seen[x]
-		seen[x] = true
-		return again
 	})
 	return d
 }

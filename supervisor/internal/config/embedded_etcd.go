@@ -5,6 +5,7 @@ package config
 import (
 	"fmt"
 	"maps"
+	"net"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -84,7 +85,7 @@ func (c *Config) DecodeEmbedded() (*Embedded, *Diagnostics) {
 	members := memberHosts(e)
 	c.restrictHosts(e.PeerTLS, members)
 	c.restrictHosts(e.ClientTLS, slices.Concat(members, e.ClientHosts))
-	if diags.sortAndDeduplicate().HasErrors() {
+	if diags.sortByPlace().HasErrors() {
 		return nil, diags
 	}
 	return e, diags
@@ -99,13 +100,7 @@ func (d *decoder) readEmbedded(c *Config, b *decoded) *Embedded {
 	if !b.seen["name"] {
 		e.Name = c.Cluster.Member
 	}
-	if b.isSet("data_dir") && !filepath.IsAbs(e.DataDir) {
-		d.diags.errorf(
-			b.placeOf("data_dir"),
-			`"data_dir" must be an absolute path`,
-			"A relative path would depend on the directory in which the supervisor is started.",
-		)
-	}
+	d.checkAbsolute(b, "data_dir")
 	if b.isSet("members") {
 		d.checkEmbeddedMembers(e, b)
 	}
@@ -242,11 +237,7 @@ func clientEndpoints(e *Embedded) []string {
 		if err != nil {
 			continue
 		}
-		host := peer.Hostname()
-		if strings.Contains(host, ":") {
-			host = "[" + host + "]"
-		}
-		out = append(out, client.Scheme+"://"+host+":"+client.Port())
+		out = append(out, client.Scheme+"://"+net.JoinHostPort(peer.Hostname(), client.Port()))
 	}
 	return out
 }

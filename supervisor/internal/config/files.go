@@ -3,7 +3,6 @@
 package config
 
 import (
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -88,15 +87,9 @@ func (s *source) parseHCL(diags *Diagnostics) {
 	s.body = &hclsyntax.Body{}
 	if depth := nestingDepth(s.bytes); depth > maxNesting {
 		s.broken = true
-		diags.Append(
-			Diagnostic{
-				Error,
-				"Nested too deeply",
-				fmt.Sprintf("The brackets are nested %d levels deep, but at most %d levels are allowed.",
-					depth, maxNesting),
-				Range{File: s.name},
-			},
-		)
+		diags.errorf(hcl.Range{Filename: s.name}, "Nested too deeply",
+			"The brackets are nested %d levels deep, but at most %d levels are allowed.",
+			depth, maxNesting)
 		return
 	}
 	tokens, _ := hclsyntax.LexConfig(s.bytes, s.name, hcl.InitialPos) // the parser reports the same errors
@@ -106,15 +99,9 @@ func (s *source) parseHCL(diags *Diagnostics) {
 	file, found := hclsyntax.ParseConfig(s.bytes, s.name, hcl.InitialPos)
 	s.broken = found.HasErrors()
 	if s.broken && yamlKey.Match(s.bytes) {
-		diags.Append(
-			Diagnostic{
-				Error,
-				"This is YAML",
-				"The configuration of pgvigil is written in HCL. pgvigil setup creates a first " +
-					"configuration. If this file is a patroni.yml, pgvigil import patroni converts it.",
-				Range{File: s.name},
-			},
-		)
+		diags.errorf(hcl.Range{Filename: s.name}, "This is YAML",
+			"The configuration of pgvigil is written in HCL. pgvigil setup creates a first "+
+				"configuration. If this file is a patroni.yml, pgvigil import patroni converts it.")
 		return
 	}
 	if s.broken && explainSyntaxError(tokens, diags) {
@@ -168,47 +155,30 @@ func readSources(paths []string, diags *Diagnostics) sources {
 func readSource(name string, diags *Diagnostics) *source {
 	info, err := os.Stat(name)
 	if err != nil {
-		diags.Append(unreadableFile(name, err))
+		diags.unreadableFile(name, err)
 		return nil
 	}
 	if !info.Mode().IsRegular() {
-		diags.Append(
-			Diagnostic{
-				Error,
-				"Not a regular file",
-				"A configuration file must be a regular file or a link to one.",
-				Range{File: name},
-			},
-		)
+		diags.errorf(hcl.Range{Filename: name}, "Not a regular file",
+			"A configuration file must be a regular file or a link to one.")
 		return nil
 	}
 	if info.Size() > maxFileBytes {
-		diags.Append(
-			Diagnostic{
-				Error,
-				"File too large",
-				fmt.Sprintf("The file has %d bytes, but a configuration file may have at most %d bytes.",
-					info.Size(), maxFileBytes),
-				Range{File: name},
-			},
-		)
+		diags.errorf(hcl.Range{Filename: name}, "File too large",
+			"The file has %d bytes, but a configuration file may have at most %d bytes.",
+			info.Size(), maxFileBytes)
 		return nil
 	}
 	text, err := os.ReadFile(name)
 	if err != nil {
-		diags.Append(unreadableFile(name, err))
+		diags.unreadableFile(name, err)
 		return nil
 	}
 	return &source{name: name, bytes: text, public: info.Mode().Perm()&0o004 != 0}
 }
 
-func unreadableFile(name string, err error) Diagnostic {
-	return Diagnostic{
-		Error,
-		"Cannot read the configuration",
-		fmt.Sprintf("Reading %s failed: %v.", name, errorCause(err)),
-		Range{File: name},
-	}
+func (d *Diagnostics) unreadableFile(name string, err error) {
+	d.errorf(hcl.Range{Filename: name}, "Cannot read the configuration", "Reading %s failed: %v.", name, errorCause(err))
 }
 
 // errorCause returns the cause of an error without the operation and the path.
@@ -225,7 +195,7 @@ func errorCause(err error) error {
 func expandPath(path string, diags *Diagnostics) []string {
 	info, err := os.Stat(path)
 	if err != nil {
-		diags.Append(unreadableFile(path, err))
+		diags.unreadableFile(path, err)
 		return nil
 	}
 	if !info.IsDir() {
@@ -237,14 +207,8 @@ func expandPath(path string, diags *Diagnostics) []string {
 	}
 	names := listHCL(path, diags)
 	if len(names) == 0 {
-		diags.Append(
-			Diagnostic{
-				Error,
-				"No configuration found",
-				fmt.Sprintf("There is neither a %s nor any other .hcl file in %s.", mainFile, path),
-				Range{File: path},
-			},
-		)
+		diags.errorf(hcl.Range{Filename: path}, "No configuration found",
+			"There is neither a %s nor any other .hcl file in %s.", mainFile, path)
 	}
 	return names
 }
@@ -262,7 +226,7 @@ func listHCL(dir string, diags *Diagnostics) []string {
 		return nil
 	}
 	if err != nil {
-		diags.Append(unreadableFile(dir, err))
+		diags.unreadableFile(dir, err)
 		return nil
 	}
 	var names []string

@@ -72,12 +72,12 @@ func loadAll(l *Loader, input string) *Diagnostics {
 		return diags
 	}
 	_, found := c.DecodeEmbedded()
-	diags.Merge(found)
+	diags.Append(found.List...)
 	for _, block := range c.Plugins() {
 		_, _, found := c.DecodePlugin(block, testSchema(block.Name))
-		diags.Merge(found)
+		diags.Append(found.List...)
 	}
-	return diags.sortAndDeduplicate()
+	return diags.sortByPlace()
 }
 
 func report(t *testing.T, diags *Diagnostics) string {

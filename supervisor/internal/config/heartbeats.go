@@ -5,7 +5,6 @@ package config
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/hashicorp/hcl/v2"
 
@@ -50,12 +49,8 @@ func (d *decoder) readHeartbeats(c *Config, root *decoded) {
 			minSecret,
 			secretHint,
 		)
-	case b.isSet("secret_file") && !filepath.IsAbs(c.Heartbeats.SecretFile):
-		d.diags.errorf(
-			b.placeOf("secret_file"),
-			`"secret_file" must be an absolute path`,
-			"A relative path would depend on the directory in which the supervisor is started.",
-		)
+	default:
+		d.checkAbsolute(b, "secret_file")
 	}
 }
 

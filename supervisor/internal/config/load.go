@@ -46,9 +46,7 @@ func (l *Loader) loadSources(srcs sources, diags *Diagnostics) (*Config, *Diagno
 	diags.sources = srcs
 	if len(srcs) == 0 {
 		if !diags.HasErrors() {
-			diags.Append(
-				Diagnostic{Severity: Error, Summary: "No configuration given", Detail: "Name a file or a directory."},
-			)
+			diags.errorf(hcl.Range{}, "No configuration given", "Name a file or a directory.")
 		}
 		return nil, diags
 	}
@@ -62,7 +60,7 @@ func (l *Loader) loadSources(srcs sources, diags *Diagnostics) (*Config, *Diagno
 	c := &Config{loader: l, sources: srcs}
 	root := d.decodeBody(l.topLevelSchema(), mergeBodies(srcs, diags), hcl.Range{Filename: srcs[0].name}, "")
 	d.buildConfig(c, root)
-	diags.sortAndDeduplicate()
+	diags.sortByPlace()
 	if diags.HasErrors() {
 		return nil, diags
 	}

@@ -8,7 +8,6 @@ import (
 	"net/mail"
 	"net/netip"
 	"net/url"
-	"path/filepath"
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/secretfile"
@@ -139,16 +138,6 @@ func (d *decoder) readMail(b *decoded) *Mail {
 		d.diags.errorf(b.header, "Half a login", `Set both "username" and "password_file", or none of them.`)
 	}
 	return m
-}
-
-// checkAbsolute reports attributes that are set to a relative path.
-func (d *decoder) checkAbsolute(b *decoded, attributes ...string) {
-	for _, name := range attributes {
-		if b.isSet(name) && !filepath.IsAbs(b.text(name)) {
-			d.diags.errorf(b.placeOf(name), fmt.Sprintf("%q must be an absolute path", name),
-				"A relative path would depend on the directory in which the supervisor is started.")
-		}
-	}
 }
 
 func isLoopback(host string) bool {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/agext/levenshtein"
+
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
@@ -32,34 +34,17 @@ func normalizeName(s string) string {
 	return strings.ReplaceAll(strings.ToLower(s), "-", "_")
 }
 
-// editDistance returns how many characters must be inserted, deleted, replaced or swapped with
-// their neighbour to change a into b.
-func editDistance(a, b string) int {
-	ra, rb := []rune(a), []rune(b)
-	var before []int
-	row := make([]int, len(rb)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := 1; i <= len(ra); i++ {
-		next := make([]int, len(rb)+1)
-		next[0] = i
-		for j := 1; j <= len(rb); j++ {
-			next[j] = min(row[j]+1, next[j-1]+1, row[j-1]+replacementCost(ra[i-1], rb[j-1]))
-			if i > 1 && j > 1 && ra[i-1] == rb[j-2] && ra[i-2] == rb[j-1] {
-				next[j] = min(next[j], before[j-2]+1)
-			}
+// editDistance is the Levenshtein distance, except that two swapped neighbours count as one edit.
+// Otherwise "tsl" would be too far from "tls".
+func editDistance(given, known string) int {
+	best, swaps := levenshtein.Distance(given, known, nil), 0
+	for i := 1; i < len(given); i++ {
+		swapped := given[:i-1] + given[i:i+1] + given[i-1:i] + given[i+1:]
+		if d := levenshtein.Distance(swapped, known, nil); d+1 < best {
+			given, best, swaps = swapped, d, swaps+1
 		}
-		before, row = row, next
 	}
-	return row[len(rb)]
-}
-
-func replacementCost(a, b rune) int {
-	if a == b {
-		return 0
-	}
-	return 1
+	return best + swaps
 }
 
 // didYouMean returns a question with the most similar known name, or an empty string if no name is

@@ -60,13 +60,13 @@ func TestNearestName(t *testing.T) {
 	}
 }
 
-func TestDistanceIsAMetric(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		word := rapid.StringMatching(`[abc]{0,6}`)
-		a, b := word.Draw(t, "a"), word.Draw(t, "b")
-		if (editDistance(a, b) == 0) != (a == b) || editDistance(a, b) != editDistance(b, a) ||
-			editDistance(a, b) > max(len(a), len(b)) {
-			t.Fatalf("distance(%q, %q) = %d, back %d", a, b, editDistance(a, b), editDistance(b, a))
+func TestEditDistance(t *testing.T) {
+	for given, want := range map[string]int{
+		"durability": 0, "durabilty": 1, "durrability": 1, "durabiliti": 1, "udrability": 1, "durabiliyt": 1,
+		"udrabiliyt": 2, "udrabilty": 2, "": 10,
+	} {
+		if got := editDistance(given, "durability"); got != want {
+			t.Errorf("for %q: %d, want %d", given, got, want)
 		}
-	})
+	}
 }

@@ -3,6 +3,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -15,7 +16,7 @@ func (d *decoder) reportUnknownAttribute(schema *Block, a *hclsyntax.Attribute, 
 	if where != "" {
 		summary += " in " + where
 	}
-	d.diags.errorf(a.NameRange, summary, firstNonEmpty(
+	d.diags.errorf(a.NameRange, summary, cmp.Or(
 		blockHint(schema, a.Name),
 		patroni.Hint(a.Name, where),
 		didYouMean(a.Name, schema.AttributeNames()),
@@ -38,7 +39,7 @@ func (d *decoder) reportUnknownBlock(schema *Block, b *hclsyntax.Block, where st
 	if schema.FindAttribute(b.Type) != nil {
 		attribute = fmt.Sprintf("%q is an attribute: write %s = …", b.Type, b.Type)
 	}
-	d.diags.errorf(b.TypeRange, summary, firstNonEmpty(
+	d.diags.errorf(b.TypeRange, summary, cmp.Or(
 		attribute,
 		patroni.Hint(b.Type, where),
 		didYouMean(b.Type, schema.BlockTypes()),
@@ -49,18 +50,9 @@ func (d *decoder) reportUnknownBlock(schema *Block, b *hclsyntax.Block, where st
 // warnMisspelling warns about an attribute that looks like a misspelt known name, in a block that
 // also allows other names.
 func (d *decoder) warnMisspelling(schema *Block, a *hclsyntax.Attribute, where string) {
-	if hint := firstNonEmpty(patroni.Hint(a.Name, where), didYouMean(a.Name, schema.AttributeNames())); hint != "" {
+	if hint := cmp.Or(patroni.Hint(a.Name, where), didYouMean(a.Name, schema.AttributeNames())); hint != "" {
 		d.diags.warnf(a.NameRange, fmt.Sprintf("pgvigil does not use %q in %s", a.Name, where), hint)
 	}
-}
-
-func firstNonEmpty(hints ...string) string {
-	for _, h := range hints {
-		if h != "" {
-			return h
-		}
-	}
-	return ""
 }
 
 func blockHint(schema *Block, name string) string {

@@ -5,6 +5,8 @@ package config
 import (
 	"encoding/json"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -135,10 +137,8 @@ func (d *decoder) checkBounds(known *Attribute, v value) bool {
 }
 
 func (d *decoder) checkOneOf(known *Attribute, v value, text string) bool {
-	for _, allowed := range known.OneOf {
-		if text == allowed {
-			return true
-		}
+	if slices.Contains(known.OneOf, text) {
+		return true
 	}
 	shown := fmt.Sprintf("%q", text)
 	hint := didYouMean(text, known.OneOf)
@@ -240,5 +240,15 @@ func (d *decoder) reportRepeatedKeys(expr hclsyntax.Expression) {
 			continue
 		}
 		first[key] = item.KeyExpr.Range()
+	}
+}
+
+// checkAbsolute reports attributes that are set to a relative path.
+func (d *decoder) checkAbsolute(b *decoded, attributes ...string) {
+	for _, name := range attributes {
+		if b.isSet(name) && !filepath.IsAbs(b.text(name)) {
+			d.diags.errorf(b.placeOf(name), fmt.Sprintf("%q must be an absolute path", name),
+				"A relative path would depend on the directory in which the supervisor is started.")
+		}
 	}
 }
