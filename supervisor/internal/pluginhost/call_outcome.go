@@ -3,10 +3,13 @@
 package pluginhost
 
 import (
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
+	"errors"
+
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
 // callOutcome returns the outcome that the status of a PostgreSQL call proves, and whether trying
@@ -35,12 +38,12 @@ func callOutcome(err error, trailer metadata.MD) (outcome core.Outcome, hopeless
 func sentByPlugin(trailer metadata.MD) bool { return len(trailer) > 0 }
 
 // statusMessage returns the text of a status for people.
-func statusMessage(err error) string {
+func statusMessage(err error) string { return status.Convert(err).Message() }
+
+// messageError returns an error that contains only the text of a status for people.
+func messageError(err error) error {
 	if err == nil {
-		return ""
+		return nil
 	}
-	if s, ok := status.FromError(err); ok {
-		return s.Message()
-	}
-	return err.Error()
+	return errors.New(statusMessage(err))
 }

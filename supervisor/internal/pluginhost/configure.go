@@ -34,17 +34,8 @@ func HasErrors(found []Diagnostic) bool {
 	return slices.ContainsFunc(found, func(d Diagnostic) bool { return d.Severity == SeverityError })
 }
 
-// validateBody lets the plugin check a body. Nothing is changed.
-func (s *session) validateBody(ctx context.Context, body []byte) ([]Diagnostic, error) {
-	return s.validateBodyOn(ctx, body, s.hostContext())
-}
-
-// validateBodyOn lets the plugin check a body with other surroundings. Nothing is changed.
-func (s *session) validateBodyOn(
-	ctx context.Context,
-	body []byte,
-	host *pluginv1.HostContext,
-) ([]Diagnostic, error) {
+// validateBody lets the plugin check a body for a host. Nothing is changed.
+func (s *session) validateBody(ctx context.Context, body []byte, host *pluginv1.HostContext) ([]Diagnostic, error) {
 	answer, err := s.base.Validate(ctx, &pluginv1.ValidateRequest{ConfigJson: body, Host: host})
 	if err != nil {
 		return nil, fmt.Errorf("validation by plugin %s: %w", s.spec.Name, err)
@@ -52,19 +43,10 @@ func (s *session) validateBodyOn(
 	return diagnosticsFromWire(answer.GetDiagnostics())
 }
 
-// applyBody makes this process use a body.
-func (s *session) applyBody(ctx context.Context, body []byte) ([]Diagnostic, error) {
-	return s.sendConfigure(ctx, &pluginv1.ConfigureRequest{ConfigJson: body, Host: s.hostContext()})
-}
-
-// applyBodyForExamination sends a body to this process, so that the plugin can examine the host.
-// The plugin changes nothing.
-func (s *session) applyBodyForExamination(ctx context.Context, body []byte) ([]Diagnostic, error) {
-	return s.sendConfigure(ctx, &pluginv1.ConfigureRequest{ConfigJson: body, Host: s.hostContext(), Examine: true})
-}
-
-func (s *session) sendConfigure(ctx context.Context, request *pluginv1.ConfigureRequest) ([]Diagnostic, error) {
-	answer, err := s.base.Configure(ctx, request)
+// applyBody makes this process use a body. With examine, the plugin only examines the host, and
+// changes nothing.
+func (s *session) applyBody(ctx context.Context, body []byte, examine bool) ([]Diagnostic, error) {
+	answer, err := s.base.Configure(ctx, &pluginv1.ConfigureRequest{ConfigJson: body, Host: s.hostContext(), Examine: examine})
 	if err != nil {
 		return nil, fmt.Errorf("configuration of plugin %s: %w", s.spec.Name, err)
 	}
@@ -77,7 +59,7 @@ func (s *session) sendConfigure(ctx context.Context, request *pluginv1.Configure
 
 // restoreBody gives a restarted plugin the body that the previous process used.
 func (s *session) restoreBody(ctx context.Context, body []byte) error {
-	found, err := s.applyBody(ctx, body)
+	found, err := s.applyBody(ctx, body, false)
 	if err != nil {
 		return err
 	}

@@ -12,10 +12,6 @@ import (
 // maxHandshake limits the first line of stdout. A line with a certificate has about 1 KiB.
 const maxHandshake = 16 << 10
 
-type emptyReader struct{}
-
-func (emptyReader) Read([]byte) (int, error) { return 0, io.EOF }
-
 // firstLine forwards only the first line that is written to it, in one piece.
 type firstLine struct {
 	to   io.Writer

@@ -33,9 +33,25 @@ func (p *Postgres) Hindrances(ctx context.Context, successors []core.Peer) ([]co
 	if err != nil {
 		return nil, fmt.Errorf("plugin %s: %s", p.plugin.spec.Name, statusMessage(err))
 	}
-	var out []core.Hindrance
-	for _, h := range answer.GetHindrances() {
+	return hindrancesFromWire(answer), nil
+}
+
+// Hindrances asks the PostgreSQL plugin what a planned stop of a server that is not adopted yet
+// would interrupt or lose. Examine must have succeeded.
+func (p *Probe) Hindrances(ctx context.Context) ([]core.Hindrance, error) {
+	if !p.Info().HasCapability("postgres.hindrances") {
+		return nil, nil
+	}
+	answer, err := pluginv1.NewPostgresClient(p.session.conn).Hindrances(ctx, &pluginv1.HindrancesRequest{})
+	if err != nil {
+		return nil, messageError(err)
+	}
+	return hindrancesFromWire(answer), nil
+}
+
+func hindrancesFromWire(r *pluginv1.HindrancesResponse) (out []core.Hindrance) {
+	for _, h := range r.GetHindrances() {
 		out = append(out, core.Hindrance{What: h.GetWhat(), Severe: h.GetSevere()})
 	}
-	return out, nil
+	return out
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 const (
@@ -17,30 +19,35 @@ const (
 	maxLine = 64 << 10
 	// tailLines and tailWidth limit the output that is kept to explain why a plugin did not start.
 	tailLines, tailWidth = 20, 500
+	// linesPerSecond is how many lines are logged per second. A plugin that was quiet before may
+	// print lineBurst lines at once.
+	linesPerSecond, lineBurst = 100, 500
+	// bytesPerSecond is how much output is read. A plugin that writes more has to wait in its write.
+	bytesPerSecond = 4 << 20
 )
 
 // logForwarder writes the output of one plugin process to the log. It limits the length of a line,
 // the lines logged per second, the bytes read per second, and the lines that it keeps.
 type logForwarder struct {
-	// unthrottled is closed when the process has ended. The rest of its output is then read without
-	// a limit per second.
-	unthrottled chan struct{}
+	// stopThrottling ends throttled when the process has ended. The rest of its output is then read
+	// without a limit per second.
+	throttled      context.Context
+	stopThrottling context.CancelFunc
 
 	mu           sync.Mutex
 	log          *slog.Logger
-	limit        lineLimit
+	limit        *rate.Limiter
+	suppressed   int       // lines since the last one that was logged
 	suppressedAt time.Time // when a line was last suppressed
 	tail         []string
 	panicking    bool
 }
 
 func newLogForwarder(log *slog.Logger) *logForwarder {
-	return &logForwarder{unthrottled: make(chan struct{}), log: log, limit: newLineLimit(time.Now())}
+	j := &logForwarder{log: log, limit: rate.NewLimiter(linesPerSecond, lineBurst)}
+	j.throttled, j.stopThrottling = context.WithCancel(context.Background())
+	return j
 }
-
-// stopThrottling ends the limit on bytes per second. It must be called once, when the process has
-// ended.
-func (j *logForwarder) stopThrottling() { close(j.unthrottled) }
 
 // setProcessID adds the process ID to every later log entry.
 func (j *logForwarder) setProcessID(pid int) {
@@ -52,7 +59,7 @@ func (j *logForwarder) setProcessID(pid int) {
 // newWriter returns a writer for one output stream of the process. Writing to it never fails. It
 // blocks while the plugin writes too much.
 func (j *logForwarder) newWriter() *lineWriter {
-	return &lineWriter{emit: j.logLine, throttle: byteLimit{stop: j.unthrottled}}
+	return &lineWriter{emit: j.logLine, throttled: j.throttled, limit: rate.NewLimiter(bytesPerSecond, bytesPerSecond)}
 }
 
 // logLine logs one line and adds it to the tail. The argument cut is the number of bytes that are
@@ -64,13 +71,12 @@ func (j *logForwarder) logLine(line []byte, cut int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.addToTail(line)
-	now := time.Now()
-	ok, suppressed := j.limit.allowLine(now)
-	j.logSuppressed(suppressed)
-	if !ok {
-		j.suppressedAt = now
+	if !j.limit.Allow() {
+		j.suppressed++
+		j.suppressedAt = time.Now()
 		return
 	}
+	j.logSuppressed()
 	j.writeRecord(line, cut)
 }
 
@@ -105,13 +111,14 @@ func (j *logForwarder) writeRecord(line []byte, cut int) {
 func (j *logForwarder) flush() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.logSuppressed(j.limit.takeSuppressed())
+	j.logSuppressed()
 }
 
-func (j *logForwarder) logSuppressed(lines int) {
-	if lines > 0 {
-		j.log.Warn("plugin output suppressed", "lines", lines)
+func (j *logForwarder) logSuppressed() {
+	if j.suppressed > 0 {
+		j.log.Warn("plugin output suppressed", "lines", j.suppressed)
 	}
+	j.suppressed = 0
 }
 
 // addToTail adds a line to the tail, which contains the last lines.
@@ -134,14 +141,15 @@ func (j *logForwarder) lastLines() string {
 
 // lineWriter divides what is written to it into lines of at most maxLine bytes.
 type lineWriter struct {
-	emit     func(line []byte, cut int)
-	throttle byteLimit
-	line     []byte
-	cut      int
+	emit      func(line []byte, cut int)
+	throttled context.Context
+	limit     *rate.Limiter
+	line      []byte
+	cut       int
 }
 
 func (w *lineWriter) Write(p []byte) (int, error) {
-	w.throttle.waitForQuota(len(p))
+	_ = w.limit.WaitN(w.throttled, min(len(p), bytesPerSecond)) // fails at once when the process has ended
 	for rest := p; len(rest) > 0; {
 		head, tail, found := bytes.Cut(rest, []byte{'\n'})
 		w.appendPart(head)

@@ -53,7 +53,8 @@ func TestWholeStackOfAPanicIsAnError(t *testing.T) {
 
 func TestLineIsWholeHoweverItArrives(t *testing.T) {
 	var lines []string
-	w := &lineWriter{emit: func(line []byte, cut int) { lines = append(lines, string(line)) }}
+	w := newLogForwarder(slog.New(slog.DiscardHandler)).newWriter()
+	w.emit = func(line []byte, cut int) { lines = append(lines, string(line)) }
 	for _, part := range []string{"a", "b\nc", "", "d\n", "\nlast"} {
 		_, _ = w.Write([]byte(part))
 	}
@@ -78,38 +79,36 @@ func TestTailKeepsTheLastLinesShort(t *testing.T) {
 
 func TestLinesAreRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLineLimit(time.Now())
-		allowed := 0
-		for range 10_000 {
-			if ok, _ := l.allowLine(time.Now()); ok {
-				allowed++
-			}
+		var log strings.Builder
+		w := newLogForwarder(slog.New(slog.NewTextHandler(&log, nil))).newWriter()
+		_, _ = w.Write([]byte(strings.Repeat("early\n", 10_000)))
+		if logged := strings.Count(log.String(), "early"); logged != lineBurst {
+			t.Errorf("%d lines at once, want %d", logged, lineBurst)
 		}
-		if allowed != lineBurst {
-			t.Errorf("%d lines at once, want %d", allowed, lineBurst)
-		}
+		log.Reset()
 		<-time.After(time.Second)
-		if ok, suppressed := l.allowLine(time.Now()); !ok || suppressed != 10_000-lineBurst {
-			t.Errorf("after a second: %t, %d suppressed", ok, suppressed)
+		_, _ = w.Write([]byte("late\n"))
+		if got := log.String(); !strings.Contains(got, "lines=9500") || !strings.Contains(got, "msg=late") {
+			t.Errorf("after a second: %s", got)
 		}
 	})
 }
 
 func TestFloodIsHeldBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		stop := make(chan struct{})
-		l := byteLimit{stop: stop}
+		j := newLogForwarder(slog.New(slog.DiscardHandler))
+		w, flood := j.newWriter(), make([]byte, bytesPerSecond)
 		began := time.Now()
 		for range 10 {
-			l.waitForQuota(bytesPerSecond)
+			_, _ = w.Write(flood)
 		}
 		if took := time.Since(began); took < 4*time.Second {
 			t.Errorf("ten seconds' worth of bytes passed in %s", took)
 		}
-		close(stop)
+		j.stopThrottling()
 		began = time.Now()
 		for range 10 {
-			l.waitForQuota(bytesPerSecond)
+			_, _ = w.Write(flood)
 		}
 		if took := time.Since(began); took != 0 {
 			t.Errorf("after the end of the process it took %s", took)

@@ -4,6 +4,7 @@ package pluginhost
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"strconv"
@@ -21,20 +22,9 @@ func resetOOMScore(pid int) {
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("0"), 0)
 }
 
-func oomScoreAdj(process string) (int, error) {
-	text, err := os.ReadFile("/proc/" + process + "/oom_score_adj")
-	if err != nil {
-		return 0, err
-	}
-	return strconv.Atoi(string(bytes.TrimSpace(text)))
-}
-
 // checkMemory returns an error if the process uses more memory than it may.
 func (p *process) checkMemory() error {
-	limit := p.spec.Memory
-	if limit == 0 {
-		limit = defaultMemoryLimit
-	}
+	limit := cmp.Or(p.spec.Memory, defaultMemoryLimit)
 	text, err := os.ReadFile("/proc/" + p.ID() + "/statm")
 	fields := bytes.Fields(text)
 	if err != nil || len(fields) < 2 {

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
 )
@@ -43,15 +42,12 @@ type Plugin struct {
 func newPlugin(spec Spec, log *slog.Logger) *Plugin {
 	return &Plugin{
 		spec: spec, log: log, changed: make(chan struct{}),
-		status: Status{Kind: spec.Kind, Name: spec.Name, Since: time.Now(), Message: "not started yet"},
+		status: Status{Kind: spec.Kind, Name: spec.Name, Message: "not started yet"},
 	}
 }
 
 // Kind returns the kind of the plugin.
 func (p *Plugin) Kind() Kind { return p.spec.Kind }
-
-// Name returns the label of the plugin's block.
-func (p *Plugin) Name() string { return p.spec.Name }
 
 // WaitUntilReady waits until the plugin runs and has sent its name and its schema. If the plugin
 // was refused, it returns that error immediately. If the plugin fails for another reason, it keeps
@@ -78,16 +74,6 @@ func (p *Plugin) WaitUntilReady(ctx context.Context) error {
 	}
 }
 
-// Info returns what the running plugin says about itself. The error is ErrDown while the plugin is
-// not running.
-func (p *Plugin) Info() (Info, error) {
-	s, err := p.currentSession()
-	if err != nil {
-		return Info{}, err
-	}
-	return s.info, nil
-}
-
 // Schema returns the schema of the plugin's block. The error is ErrDown while the plugin is not
 // running.
 func (p *Plugin) Schema() (schema.Block, error) {
@@ -105,7 +91,7 @@ func (p *Plugin) Validate(ctx context.Context, body []byte) ([]Diagnostic, error
 	if err != nil {
 		return nil, err
 	}
-	return s.validateBody(ctx, body)
+	return s.validateBody(ctx, body, s.hostContext())
 }
 
 // ValidateParameters lets the plugin check its present body together with other PostgreSQL
@@ -117,7 +103,7 @@ func (p *Plugin) ValidateParameters(ctx context.Context, parameters map[string]s
 	}
 	host := s.hostContext()
 	host.ClusterParameters = parameters
-	return s.validateBodyOn(ctx, p.presentBody(), host)
+	return s.validateBody(ctx, p.presentBody(), host)
 }
 
 // Reconfigure gives the plugin its present body again, because its surroundings have changed: see
@@ -152,7 +138,7 @@ func (p *Plugin) configure(ctx context.Context, body []byte) ([]Diagnostic, erro
 	if err != nil {
 		return nil, err
 	}
-	found, err := s.applyBody(ctx, body)
+	found, err := s.applyBody(ctx, body, false)
 	if err != nil || HasErrors(found) {
 		return found, err
 	}

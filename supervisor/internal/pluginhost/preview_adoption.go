@@ -7,8 +7,6 @@ import (
 	"errors"
 	"strings"
 
-	"google.golang.org/grpc/status"
-
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -39,7 +37,7 @@ func (p *Probe) PreviewAdoption(ctx context.Context) (AdoptionPreview, error) {
 	}
 	answer, err := pluginv1.NewPostgresClient(p.session.conn).PreviewAdoption(ctx, &pluginv1.PreviewAdoptionRequest{})
 	if err != nil {
-		return AdoptionPreview{}, errors.New(status.Convert(err).Message())
+		return AdoptionPreview{}, messageError(err)
 	}
 	out := AdoptionPreview{MissingHBALines: answer.GetMissingHbaLines(), LoginProblem: answer.GetLoginProblem()}
 	for _, c := range answer.GetSettings() {

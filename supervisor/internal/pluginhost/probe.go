@@ -9,8 +9,6 @@ import (
 	"log/slog"
 	"os"
 
-	"google.golang.org/grpc/status"
-
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
@@ -61,7 +59,7 @@ func (p *Probe) Schema() schema.Block { return p.session.schema }
 
 // Validate lets the plugin check a body. Open must have succeeded.
 func (p *Probe) Validate(ctx context.Context, body []byte) ([]Diagnostic, error) {
-	return p.session.validateBody(ctx, body)
+	return p.session.validateBody(ctx, body, p.session.hostContext())
 }
 
 // CanExamine reports whether the plugin supports Examine. Open must have succeeded.
@@ -74,7 +72,7 @@ func (p *Probe) Examine(
 	ctx context.Context,
 	body []byte,
 ) (found []Diagnostic, healthy bool, message string, err error) {
-	found, err = p.session.applyBodyForExamination(ctx, body)
+	found, err = p.session.applyBody(ctx, body, true)
 	if err != nil || HasErrors(found) {
 		return found, false, "", err
 	}
@@ -86,7 +84,7 @@ func (p *Probe) Examine(
 func (p *Probe) Read(ctx context.Context, prefix string, only ...string) (dcsdata.ReadResult, error) {
 	answer, err := pluginv1.NewDCSClient(p.session.conn).Read(ctx, &pluginv1.ReadRequest{Prefix: prefix, Only: only})
 	if err != nil {
-		return dcsdata.ReadResult{}, errors.New(status.Convert(err).Message())
+		return dcsdata.ReadResult{}, messageError(err)
 	}
 	return viewFromWire(answer, prefix)
 }
@@ -94,7 +92,7 @@ func (p *Probe) Read(ctx context.Context, prefix string, only ...string) (dcsdat
 // Configure sends the plugin a body, so that the plugin can do everything that it does for a
 // supervisor.
 func (p *Probe) Configure(ctx context.Context, body []byte) ([]Diagnostic, error) {
-	return p.session.applyBody(ctx, body)
+	return p.session.applyBody(ctx, body, false)
 }
 
 // Commit sends a transaction to a DCS, like DCS.Commit. It returns an error unless the transaction
@@ -102,7 +100,7 @@ func (p *Probe) Configure(ctx context.Context, body []byte) ([]Diagnostic, error
 func (p *Probe) Commit(ctx context.Context, compares []cluster.Compare, writes []dcsdata.KeyValue) error {
 	answer, err := pluginv1.NewDCSClient(p.session.conn).Commit(ctx, commitToWire(compares, writes))
 	if err != nil {
-		return errors.New(status.Convert(err).Message())
+		return messageError(err)
 	}
 	result, err := commitFromWire(answer)
 	if err == nil && result.Outcome != core.OutcomeDone {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -183,7 +184,7 @@ func (p *process) Stdout() io.ReadCloser { return p.handshake }
 
 // Stderr returns an empty reader. A plugin could print lines that make go-plugin's own reader
 // panic.
-func (p *process) Stderr() io.ReadCloser { return io.NopCloser(emptyReader{}) }
+func (p *process) Stderr() io.ReadCloser { return io.NopCloser(strings.NewReader("")) }
 
 // Name returns the path of the binary.
 func (p *process) Name() string { return p.cmd.Path }

@@ -4,7 +4,6 @@ package pluginhost
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -75,12 +74,4 @@ func (r *Router) Resume(ctx context.Context, epoch cluster.Epoch) error {
 	}
 	_, err = pluginv1.NewRouterClient(s.conn).Resume(ctx, &pluginv1.ResumeRequest{Epoch: uint64(epoch)})
 	return messageError(err)
-}
-
-// messageError returns an error that contains only the text of a status for people.
-func messageError(err error) error {
-	if err == nil {
-		return nil
-	}
-	return errors.New(statusMessage(err))
 }

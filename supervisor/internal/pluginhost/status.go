@@ -19,9 +19,7 @@ type Status struct {
 	Up         bool
 	Configured bool
 	Healthy    bool
-	// Since is when Up changed last.
-	Since    time.Time
-	Restarts int
+	Restarts   int
 	// Message says why the plugin is down or not healthy. For a healthy plugin it says what the
 	// plugin is connected to.
 	Message string

@@ -174,7 +174,7 @@ func (p *Plugin) goUp(s *session) {
 	}
 	p.status = Status{
 		Kind: p.spec.Kind, Name: p.spec.Name, Version: s.info.Version, PID: s.processID(),
-		Up: true, Healthy: true, Since: time.Now(), Restarts: restarts,
+		Up: true, Healthy: true, Restarts: restarts,
 	}
 	p.log.Info("plugin is up", "plugin", p.spec.Name, "version", s.info.Version, "pid", p.status.PID)
 	p.notifyWaiters()
@@ -184,9 +184,6 @@ func (p *Plugin) goUp(s *session) {
 func (p *Plugin) goDown(reason error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.status.Up {
-		p.status.Since = time.Now()
-	}
 	p.session, p.failure = nil, reason
 	p.status.Up, p.status.Healthy, p.status.PID = false, false, 0
 	p.status.takeDetails(nil, time.Now())

@@ -3,6 +3,7 @@
 package pluginhost
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
@@ -322,4 +324,12 @@ func TestHostileOutputHarmsNobody(t *testing.T) {
 	if len(log.String()) > 8<<20 {
 		t.Errorf("log has %d bytes", len(log.String()))
 	}
+}
+
+func oomScoreAdj(process string) (int, error) {
+	text, err := os.ReadFile("/proc/" + process + "/oom_score_adj")
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(string(bytes.TrimSpace(text)))
 }
