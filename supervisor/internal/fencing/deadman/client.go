@@ -13,8 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pgvigil/pgvigil/plugins/sdk/shared/launcherfiles"
 	"golang.org/x/sys/unix"
+
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/launcherfiles"
 )
 
 // Client sends commands to the launcher of one run directory. It works with any number of
@@ -64,25 +65,6 @@ func (c *Client) Status(ctx context.Context) (Status, error) {
 	}
 	c.rememberRecord(r.Status.Record)
 	return *r.Status, nil
-}
-
-// Kill ends PostgreSQL with SIGQUIT, and after DefaultGrace with SIGKILL. It returns when the
-// launcher has reaped every descendant.
-func (c *Client) Kill(ctx context.Context) error {
-	_, err := c.dialAndCall(ctx, "kill")
-	return err
-}
-
-// Wait waits until no process of PostgreSQL is left, and returns how PostgreSQL ended.
-func (c *Client) Wait(ctx context.Context) (Exit, error) {
-	r, err := c.dialAndCall(ctx, "wait")
-	if err != nil {
-		return Exit{}, err
-	}
-	if r.Exit == nil {
-		return Exit{}, errors.New("launcher reply without exit")
-	}
-	return *r.Exit, nil
 }
 
 func (c *Client) rememberRecord(r launcherfiles.Record) {

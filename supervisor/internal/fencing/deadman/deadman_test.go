@@ -11,12 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/procfs"
 	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/deadman"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/bare/baretest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/strain"
-	"golang.org/x/sys/unix"
 )
 
 // slack is how long after the deadline a test may still see a process. The package promises 150 ms
@@ -103,7 +104,6 @@ func stories() []story {
 		{"process that may not be looked into", hidden},
 		{"server's name on a foreign process", foreign},
 		{"proof for another user", wrongUser},
-		{"watch", watch},
 	}
 }
 

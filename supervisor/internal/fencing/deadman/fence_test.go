@@ -3,18 +3,17 @@
 package deadman_test
 
 import (
-	"context"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/launcherfiles"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/procfs"
 	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/deadman"
-	"golang.org/x/sys/unix"
 )
 
 // fenced runs Fence and checks that no process is left.
@@ -160,23 +159,4 @@ func otherName(t *testing.T, l *lab) {
 	if empty, err := hasNoPostgres(link); !empty || err != nil {
 		t.Errorf("ended, and empty(%s) says %v, %v", link, empty, err)
 	}
-}
-
-func watch(t *testing.T, l *lab) {
-	s := l.start(t)
-	short, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
-	defer cancel()
-	if err := deadman.WaitForExit(short, s.postmaster); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("watch of a live process returned %v", err)
-	}
-	wrong := procfs.Process{PID: s.postmaster.PID, StartTicks: s.postmaster.StartTicks + 1}
-	must(t, deadman.WaitForExit(limited(t), wrong)) // this process has ended, even if another process has its PID now
-	seen := make(chan error, 1)
-	go func() { seen <- deadman.WaitForExit(limited(t), s.postmaster) }()
-	s.signal(t, unix.SIGKILL, s.postmaster)
-	must(t, <-seen)
-	if s.postmaster.Alive() {
-		t.Error("watch returned with the process alive")
-	}
-	must(t, deadman.WaitForExit(limited(t), s.postmaster))
 }

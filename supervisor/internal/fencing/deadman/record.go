@@ -2,13 +2,6 @@
 
 package deadman
 
-import (
-	"fmt"
-	"path/filepath"
-
-	"github.com/pgvigil/pgvigil/plugins/sdk/shared/launcherfiles"
-)
-
 // Names of the launcher's own files, relative to the run directory. Package launcherfiles contains
 // the names of the other files.
 const (
@@ -34,13 +27,3 @@ const (
 	CauseKill       = "kill"       // the kill command
 	CauseDeadline   = "deadline"   // the deadline passed
 )
-
-// ReadExit reads launcher.exit.json of runDir. The error is fs.ErrNotExist if there is none, or if
-// the file is from an earlier boot. There is none while the launcher runs, and after it was killed.
-func ReadExit(runDir string) (Exit, error) {
-	var e Exit
-	if err := launcherfiles.ReadOfThisBoot(filepath.Join(runDir, ExitFile), &e); err != nil {
-		return Exit{}, fmt.Errorf("launcher exit record: %w", err)
-	}
-	return e, nil
-}

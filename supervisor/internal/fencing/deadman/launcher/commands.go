@@ -15,10 +15,8 @@ import (
 // The other commands are answered immediately.
 func (l *Launcher) carryOut(c command) {
 	switch c.verb {
-	case "arm":
-		c.reply <- replyOf(l.arm(c))
-	case "disarm":
-		c.reply <- replyOf(l.disarm(c))
+	case "arm", "disarm":
+		c.reply <- replyOf(l.setDeadline(c))
 	case "status":
 		c.reply <- deadman.Reply{OK: true, Status: l.status()}
 	case "kill":
@@ -29,7 +27,9 @@ func (l *Launcher) carryOut(c command) {
 	}
 }
 
-func (l *Launcher) arm(c command) error {
+// setDeadline arms the timers, or disarms them if c.at is 0. It refuses once the shutdown has
+// begun: if the launcher then gets stuck, the kill timer still ends PostgreSQL.
+func (l *Launcher) setDeadline(c command) error {
 	if l.shutdown.begun {
 		return errors.New("postgres is being ended")
 	}
@@ -37,18 +37,6 @@ func (l *Launcher) arm(c command) error {
 		return err
 	}
 	return l.setTimers(c.at)
-}
-
-// disarm returns an error once the shutdown has begun. If the launcher then gets stuck, the kill
-// timer still ends PostgreSQL.
-func (l *Launcher) disarm(c command) error {
-	if l.shutdown.begun {
-		return errors.New("postgres is being ended")
-	}
-	if err := l.checkOrder(c); err != nil {
-		return err
-	}
-	return l.setTimers(0)
 }
 
 // checkOrder returns an error if a command was issued before the last command that was applied.
