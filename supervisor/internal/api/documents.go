@@ -8,18 +8,16 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 )
 
-// writeDocument responds with the document that f makes from the latest view.
-func (s *Server) writeDocument(w http.ResponseWriter, f func(*view) any) {
-	v := s.currentView()
-	if v == nil {
-		writeNotReady(w)
-		return
+// document returns a handler that responds with what describe makes from the latest view.
+func document[T any](s *Server, describe func(*view) T) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		v := s.currentView()
+		if v == nil {
+			writeNotReady(w)
+			return
+		}
+		writeJSON(w, http.StatusOK, describe(v))
 	}
-	writeJSON(w, http.StatusOK, f(v))
-}
-
-func (s *Server) serveV1Status(w http.ResponseWriter, _ *http.Request) {
-	s.writeDocument(w, func(v *view) any { return s.describeStatus(v) })
 }
 
 func (s *Server) describeStatus(v *view) Status {
@@ -29,22 +27,6 @@ func (s *Server) describeStatus(v *view) Status {
 		out.Self.Disks = s.disks.latest(v.Postgres.DataDir)
 	}
 	return out
-}
-
-func (s *Server) serveV1Summary(w http.ResponseWriter, _ *http.Request) {
-	s.writeDocument(w, func(v *view) any { return s.summarize(v) })
-}
-
-func (s *Server) serveV1Why(w http.ResponseWriter, _ *http.Request) {
-	s.writeDocument(w, func(v *view) any { return v.describeWhy() })
-}
-
-func (s *Server) serveV1Operation(w http.ResponseWriter, _ *http.Request) {
-	s.writeDocument(w, func(v *view) any { return v.describeOperations() })
-}
-
-func (s *Server) serveV1History(w http.ResponseWriter, _ *http.Request) {
-	s.writeDocument(w, func(v *view) any { return v.describeHistory() })
 }
 
 func (s *Server) serveV1Rules(w http.ResponseWriter, _ *http.Request) {

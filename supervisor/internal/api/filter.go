@@ -42,10 +42,10 @@ func parseFilter(query string) (standbyFilter, error) {
 		}
 		f.hasMaxLag = true
 	}
-	f.state = values.Get("replication_state")
+	f.state, f.tags = values.Get("replication_state"), map[string]string{}
 	for name := range values {
 		if tag, ok := strings.CutPrefix(name, "tag_"); ok {
-			f.addTag(tag, values.Get(name))
+			f.tags[tag] = values.Get(name)
 		}
 	}
 	return f, nil
@@ -72,13 +72,6 @@ func parseReadiness(query string, limit uint64) (standbyFilter, error) {
 		return f, fmt.Errorf("mode: %q is not one of apply, write", truncateText(mode))
 	}
 	return f, nil
-}
-
-func (f *standbyFilter) addTag(tag, value string) {
-	if f.tags == nil {
-		f.tags = make(map[string]string)
-	}
-	f.tags[tag] = value
 }
 
 func (f *standbyFilter) matchesView(v *view) bool {

@@ -10,7 +10,7 @@ import (
 
 // healthCheck is a health check. The server responds with 200 for true and 503 for false. An error
 // means that the query cannot be understood: the server responds with 400.
-type healthCheck func(*view, cluster.Instant, *http.Request, uint64) (bool, error)
+type healthCheck func(*view, cluster.Instant, *http.Request) (bool, error)
 
 // healthChecks returns the health checks of load balancers, by path.
 func healthChecks() map[string]healthCheck {
@@ -47,7 +47,7 @@ func healthChecks() map[string]healthCheck {
 
 // withoutFilter makes a health check from a function that does not look at the query.
 func withoutFilter(f func(*view, cluster.Instant) bool) healthCheck {
-	return func(v *view, now cluster.Instant, _ *http.Request, _ uint64) (bool, error) { return f(v, now), nil }
+	return func(v *view, now cluster.Instant, _ *http.Request) (bool, error) { return f(v, now), nil }
 }
 
 // serveHealthCheck responds to a health check: to GET with the status document, to HEAD and OPTIONS
@@ -67,7 +67,7 @@ func (s *Server) serveHealthCheck(w http.ResponseWriter, r *http.Request, rt *ro
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	ok, err := rt.check(v, s.config.Now(), r, v.MaximumLag)
+	ok, err := rt.check(v, s.config.Now(), r)
 	if err != nil {
 		writeError(w, http.StatusBadRequest, err.Error())
 		return
@@ -121,7 +121,7 @@ func (v *view) isSynchronous(now cluster.Instant) bool {
 	return v.isQuorumStandby(now) && cohort.K == len(cohort.Members)-1
 }
 
-func checkReplica(v *view, now cluster.Instant, r *http.Request, _ uint64) (bool, error) {
+func checkReplica(v *view, now cluster.Instant, r *http.Request) (bool, error) {
 	f, err := parseFilter(r.URL.RawQuery)
 	if err != nil {
 		return false, err
@@ -129,20 +129,20 @@ func checkReplica(v *view, now cluster.Instant, r *http.Request, _ uint64) (bool
 	return v.acceptsReads(now) && f.matchesView(v), nil
 }
 
-func checkReadOnly(v *view, now cluster.Instant, r *http.Request, limit uint64) (bool, error) {
-	ok, err := checkReplica(v, now, r, limit)
+func checkReadOnly(v *view, now cluster.Instant, r *http.Request) (bool, error) {
+	ok, err := checkReplica(v, now, r)
 	return err == nil && (ok || v.isPrimary(now)), err
 }
 
-func checkAsynchronous(v *view, now cluster.Instant, r *http.Request, limit uint64) (bool, error) {
-	ok, err := checkReplica(v, now, r, limit)
+func checkAsynchronous(v *view, now cluster.Instant, r *http.Request) (bool, error) {
+	ok, err := checkReplica(v, now, r)
 	return ok && !v.countsForCommits, err
 }
 
 // checkReadiness reports whether this member does its work: it leads, or it is a standby that
 // streams and is close behind the leader.
-func checkReadiness(v *view, now cluster.Instant, r *http.Request, limit uint64) (bool, error) {
-	f, err := parseReadiness(r.URL.RawQuery, limit)
+func checkReadiness(v *view, now cluster.Instant, r *http.Request) (bool, error) {
+	f, err := parseReadiness(r.URL.RawQuery, v.MaximumLag)
 	if err != nil {
 		return false, err
 	}

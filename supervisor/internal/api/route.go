@@ -57,9 +57,9 @@ func (s *Server) documentRoutes() map[string]map[string]http.HandlerFunc {
 		livenessPath: {http.MethodGet: s.serveLiveness, http.MethodOptions: s.serveLiveness},
 		"/patroni":   get(s.servePatroniStatus),
 		"/cluster":   get(s.serveCluster),
-		"/history":   get(s.serveHistory),
+		"/history":   get(document(s, (*view).patroniHistory)),
 		"/config": {
-			http.MethodGet:   s.requireReader(s.serveConfiguration),
+			http.MethodGet:   s.requireReader(document(s, s.describeConfiguration)),
 			http.MethodPatch: s.requireRole(Operator, s.changeConfiguration),
 			http.MethodPut:   s.requireRole(Admin, s.replaceConfiguration),
 		},
@@ -74,12 +74,12 @@ func (s *Server) documentRoutes() map[string]map[string]http.HandlerFunc {
 		},
 		"/failover":     {http.MethodPost: s.requireRole(Admin, s.serveFailover)},
 		"/reinitialize": {http.MethodPost: s.requireRole(Admin, s.serveReinitialize)},
-		"/v1/status":    get(s.serveV1Status),
-		"/v1/why":       get(s.serveV1Why),
+		"/v1/status":    get(document(s, s.describeStatus)),
+		"/v1/why":       get(document(s, (*view).describeWhy)),
 		SecretsPath:     {http.MethodGet: s.serveV1Secrets},
 		"/v1/rules":     get(s.serveV1Rules),
 		"/v1/operation": {
-			http.MethodGet:    s.requireReader(s.serveV1Operation),
+			http.MethodGet:    s.requireReader(document(s, (*view).describeOperations)),
 			http.MethodDelete: s.requireRole(Operator, s.serveCancel),
 		},
 		"/v1/restart": {
@@ -94,13 +94,13 @@ func (s *Server) documentRoutes() map[string]map[string]http.HandlerFunc {
 		},
 		"/v1/members": {http.MethodDelete: s.requireRole(Admin, s.serveForgetMember)},
 		"/v1/cluster": {http.MethodDelete: s.requireRole(Admin, s.serveDismantle)},
-		"/v1/history": get(s.serveV1History),
+		"/v1/history": get(document(s, (*view).describeHistory)),
 		"/v1/events":  get(s.serveV1Events),
 		"/v1/explain": get(s.serveV1Explain),
 		// A GET only shows what a switchover would do. It requests nothing.
 		"/v1/switchover": {http.MethodGet: plan(s.serveV1Switchover)},
 		"/v1/hindrances": {http.MethodGet: plan(s.serveV1Hindrances)},
-		"/v1/summary":    get(s.serveV1Summary),
+		"/v1/summary":    get(document(s, s.summarize)),
 		// A stream waits for changes, so it must not keep the turn.
 		"/v1/stream": {http.MethodGet: s.requireReader(s.serveStream)},
 		"/ui":        {http.MethodGet: redirectToConsole},

@@ -98,7 +98,6 @@ type Server struct {
 	disks               disks
 	server              *http.Server
 	listener            net.Listener
-	done                chan error
 }
 
 // New returns a server that does not listen yet.
@@ -110,7 +109,7 @@ func New(c Config) *Server {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	s := &Server{
-		config: c, submitSlot: make(chan struct{}, 1), streams: newStreams(), done: make(chan error, 1),
+		config: c, submitSlot: make(chan struct{}, 1), streams: newStreams(),
 		turns: listener.NewWorkTurns(), requestTurns: listener.NewRequestTurns(),
 	}
 	s.routes = s.buildRoutes()
@@ -150,19 +149,13 @@ func (s *Server) serveConnections() {
 		case <-time.After(readyTimeout):
 		}
 	}
-	err := s.server.Serve(s.listener)
-	if errors.Is(err, http.ErrServerClosed) {
-		err = nil
+	if err := s.server.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
+		s.config.Log.Error("api port is not served any more", "error", err)
 	}
-	s.done <- err
 }
 
 // Addr returns the address of the listener.
 func (s *Server) Addr() net.Addr { return s.listener.Addr() }
-
-// Done delivers one value when the server has stopped: nil after Close, otherwise the error that
-// stopped it.
-func (s *Server) Done() <-chan error { return s.done }
 
 // Close stops listening and waits until the running requests have ended. When ctx ends, Close
 // closes their connections.

@@ -40,9 +40,6 @@ func open(t testing.TB, c api.Config) *api.Server {
 		if err := s.Close(ctx); err != nil {
 			t.Error(err)
 		}
-		if err := <-s.Done(); err != nil {
-			t.Error(err)
-		}
 	})
 	return s
 }

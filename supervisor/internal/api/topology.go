@@ -97,12 +97,8 @@ func (v *view) memberState(m cluster.Member) string {
 	return state
 }
 
-// serveHistory responds in Patroni's format. Each row contains the timeline that ended, its last
-// position, the reason, the time, and the new leader.
-func (s *Server) serveHistory(w http.ResponseWriter, _ *http.Request) {
-	s.writePrepared(w, func(v *view) []byte { return encodeDocument(v.patroniHistory()) })
-}
-
+// patroniHistory returns the history in Patroni's format. Each row contains the timeline that
+// ended, its last position, the reason, the time, and the new leader.
 func (v *view) patroniHistory() [][5]any {
 	rows := [][5]any{}
 	if v.View == nil {
@@ -141,15 +137,6 @@ type patroniConfig struct {
 // patroniPostgreSQL contains the PostgreSQL parameters for the whole cluster.
 type patroniPostgreSQL struct {
 	Parameters map[string]string `json:"parameters"`
-}
-
-func (s *Server) serveConfiguration(w http.ResponseWriter, _ *http.Request) {
-	v := s.currentView()
-	if v == nil {
-		writeNotReady(w)
-		return
-	}
-	writeJSON(w, http.StatusOK, s.describeConfiguration(v))
 }
 
 func (s *Server) describeConfiguration(v *view) patroniConfig {
