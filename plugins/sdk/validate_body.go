@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -68,15 +69,11 @@ func checkObject(schema *pluginv1.Block, body map[string]any, labels int, at []s
 }
 
 func unknown(body map[string]any, known map[string]bool, at []string) []*pluginv1.Diagnostic {
-	var names []string
-	for name := range body {
-		if !known[name] {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
 	var found []*pluginv1.Diagnostic
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(body)) {
+		if known[name] {
+			continue
+		}
 		found = append(
 			found,
 			Errorf(below(at, name), "unsupported argument", "No attribute or block %q is expected here.", name),

@@ -110,7 +110,7 @@ func (s *Store) findLiveEndpoint(ctx context.Context) (*endpoint, error) {
 	return a.from, err
 }
 
-// waitForRetry waits a moment before the next try of a commit that was not applied. It returns an
+// waitForRetry waits a moment before the next try of a request that had no effect. It returns an
 // error if there must be no next try.
 func (s *Store) waitForRetry(ctx context.Context, err, last error) error {
 	switch classifyError(err) {

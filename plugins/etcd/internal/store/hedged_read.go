@@ -4,7 +4,6 @@ package store
 
 import (
 	"context"
-	"fmt"
 	"time"
 )
 
@@ -41,18 +40,8 @@ func hedgedRead[T any](
 		if ctx.Err() == nil || last == nil {
 			last = err
 		}
-		switch classifyError(err) {
-		case denied:
-			return a, fmt.Errorf("%w: %w", ErrDenied, withRemedy(err))
-		case malformed:
-			return a, fmt.Errorf("%w: %w", ErrInvalid, err)
-		}
-		select {
-		case <-ctx.Done():
-			return a, fmt.Errorf("%w: %w", ErrUnavailable, withRemedy(last))
-		case <-s.closed:
-			return a, fmt.Errorf("%w: %w", ErrUnavailable, ErrClosed)
-		case <-time.After(retryDelay):
+		if err := s.waitForRetry(ctx, err, last); err != nil {
+			return a, err
 		}
 	}
 }

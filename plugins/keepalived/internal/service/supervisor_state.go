@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/keepalived/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/keepalived/internal/probe"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -110,15 +111,7 @@ func (t supervisorState) localPrimaryAnswers(ctx context.Context) bool {
 	if t.role != pluginv1.OwnRole_OWN_ROLE_PRIMARY || t.primary == nil {
 		return false
 	}
-	d := net.Dialer{Timeout: connectTimeout}
-	conn, err := d.DialContext(
-		ctx,
-		"tcp",
-		net.JoinHostPort(t.primary.GetHost(), strconv.Itoa(int(t.primary.GetPort()))),
-	)
-	if err != nil {
-		return false
-	}
-	_ = conn.Close()
-	return true
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	return probe.AnyAccepts(ctx, []string{net.JoinHostPort(t.primary.GetHost(), strconv.Itoa(int(t.primary.GetPort())))})
 }

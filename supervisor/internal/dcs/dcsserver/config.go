@@ -5,6 +5,7 @@
 package dcsserver
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -59,18 +60,10 @@ const (
 )
 
 func (c Config) withDefaults() Config {
-	if c.Heartbeat == 0 {
-		c.Heartbeat = defaultHeartbeat
-	}
-	if c.Election == 0 {
-		c.Election = defaultElection
-	}
-	if c.QuotaBytes == 0 {
-		c.QuotaBytes = defaultQuota
-	}
-	if c.CompactionRetention == 0 {
-		c.CompactionRetention = defaultRetention
-	}
+	c.Heartbeat = cmp.Or(c.Heartbeat, defaultHeartbeat)
+	c.Election = cmp.Or(c.Election, defaultElection)
+	c.QuotaBytes = cmp.Or(c.QuotaBytes, defaultQuota)
+	c.CompactionRetention = cmp.Or(c.CompactionRetention, defaultRetention)
 	return c
 }
 

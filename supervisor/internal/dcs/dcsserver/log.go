@@ -124,12 +124,4 @@ func readableValue(v any) any {
 	return v
 }
 
-func snakeCase(name string) string {
-	out := []byte(name)
-	for i, b := range out {
-		if b == '-' || b == ' ' {
-			out[i] = '_'
-		}
-	}
-	return string(out)
-}
+var snakeCase = strings.NewReplacer("-", "_", " ", "_").Replace

@@ -83,9 +83,7 @@ func (r *Recorder) Records() []Record {
 	if r.memory.Record.Member != "" {
 		out = append(out, r.memory.Record)
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.others)) {
-		out = append(out, r.others[name])
-	}
+	out = slices.AppendSeq(out, maps.Values(r.others))
 	slices.SortFunc(out, func(a, b Record) int { return strings.Compare(a.Member, b.Member) })
 	return out
 }
