@@ -13,6 +13,7 @@ import (
 	"github.com/agext/levenshtein"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api/console"
+	"github.com/pgvigil/pgvigil/supervisor/internal/api/listener"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 )
 
@@ -47,18 +48,18 @@ func (s *Server) buildRoutes() map[string]*route {
 
 func (s *Server) documentRoutes() map[string]map[string]http.HandlerFunc {
 	get := func(h http.HandlerFunc) map[string]http.HandlerFunc {
-		return map[string]http.HandlerFunc{http.MethodGet: s.requireReader(s.turns.inTurn(h))}
+		return map[string]http.HandlerFunc{http.MethodGet: s.requireReader(s.turns.InTurn(h))}
 	}
 	// Plans wait for PostgreSQL. They take turns among themselves, and keep no other request waiting.
-	planTurns := newWorkTurns()
-	plan := func(h http.HandlerFunc) http.HandlerFunc { return s.requireReader(planTurns.inTurn(h)) }
+	planTurns := listener.NewWorkTurns()
+	plan := func(h http.HandlerFunc) http.HandlerFunc { return s.requireReader(planTurns.InTurn(h)) }
 	return map[string]map[string]http.HandlerFunc{
 		livenessPath: {http.MethodGet: s.serveLiveness, http.MethodOptions: s.serveLiveness},
 		"/patroni":   get(s.servePatroniStatus),
 		"/cluster":   get(s.serveCluster),
-		"/history":   get(s.serveHistory),
+		"/history":   get(document(s, (*view).patroniHistory)),
 		"/config": {
-			http.MethodGet:   s.requireReader(s.serveConfiguration),
+			http.MethodGet:   s.requireReader(document(s, s.describeConfiguration)),
 			http.MethodPatch: s.requireRole(Operator, s.changeConfiguration),
 			http.MethodPut:   s.requireRole(Admin, s.replaceConfiguration),
 		},
@@ -73,12 +74,12 @@ func (s *Server) documentRoutes() map[string]map[string]http.HandlerFunc {
 		},
 		"/failover":     {http.MethodPost: s.requireRole(Admin, s.serveFailover)},
 		"/reinitialize": {http.MethodPost: s.requireRole(Admin, s.serveReinitialize)},
-		"/v1/status":    get(s.serveV1Status),
-		"/v1/why":       get(s.serveV1Why),
+		"/v1/status":    get(document(s, s.describeStatus)),
+		"/v1/why":       get(document(s, (*view).describeWhy)),
 		SecretsPath:     {http.MethodGet: s.serveV1Secrets},
 		"/v1/rules":     get(s.serveV1Rules),
 		"/v1/operation": {
-			http.MethodGet:    s.requireReader(s.serveV1Operation),
+			http.MethodGet:    s.requireReader(document(s, (*view).describeOperations)),
 			http.MethodDelete: s.requireRole(Operator, s.serveCancel),
 		},
 		"/v1/restart": {
@@ -88,19 +89,19 @@ func (s *Server) documentRoutes() map[string]map[string]http.HandlerFunc {
 		},
 		"/v1/operations": get(s.serveV1Operations),
 		"/v1/settings": {
-			http.MethodGet:   s.requireReader(s.turns.inTurn(s.serveV1Settings)),
+			http.MethodGet:   s.requireReader(s.turns.InTurn(s.serveV1Settings)),
 			http.MethodPatch: s.requireRole(Admin, s.serveSettingsChange),
 		},
 		"/v1/members": {http.MethodDelete: s.requireRole(Admin, s.serveForgetMember)},
 		"/v1/cluster": {http.MethodDelete: s.requireRole(Admin, s.serveDismantle)},
 		GiveBackPath:  {http.MethodPost: s.requireRole(Admin, s.serveGiveBack)},
-		"/v1/history": get(s.serveV1History),
+		"/v1/history": get(document(s, (*view).describeHistory)),
 		"/v1/events":  get(s.serveV1Events),
 		"/v1/explain": get(s.serveV1Explain),
 		// A GET only shows what a switchover would do. It requests nothing.
 		"/v1/switchover": {http.MethodGet: plan(s.serveV1Switchover)},
 		"/v1/hindrances": {http.MethodGet: plan(s.serveV1Hindrances)},
-		"/v1/summary":    get(s.serveV1Summary),
+		"/v1/summary":    get(document(s, s.summarize)),
 		// A stream waits for changes, so it must not keep the turn.
 		"/v1/stream": {http.MethodGet: s.requireReader(s.serveStream)},
 		"/ui":        {http.MethodGet: redirectToConsole},
@@ -121,7 +122,7 @@ func allowedMethods(methods map[string]http.HandlerFunc) string {
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// A client can send its requests without a pause. Then each connection waits here for the others.
-	s.requestTurns.take()()
+	s.requestTurns.Take()()
 	rt := s.findRoute(r.URL.Path)
 	switch {
 	case s.lacksTLS(r):
