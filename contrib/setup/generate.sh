@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Generates the Go code of the protocol, docs/rules.md, the schemas of the plugins, and the tables
-# in docs/configuration.md, docs/migrate-from-patroni.md and docs/monitoring.md.
+# in docs/configuration.md, docs/patroni-reference.md and docs/metrics.md.
 
 set -euo pipefail
 cd "$(dirname "$0")/../.."

@@ -28,11 +28,12 @@ func (h *host) dismantled() {
 
 	words := strings.NewReplacer("pgvigil dismantle", "pgvigil dismantle --yes", "sudo -u postgres", "runuser -u postgres --",
 		"BIN_DIR", "/usr/lib/postgresql/17/bin", "SOCKET_DIR", "/tmp", "DATA_DIR", "/home/postgres/data")
+	stop := blockWithID(h.T, "members.md", "stop-dismantled")
 	for _, b := range commands(h.T, "members.md") {
 		if b.section != "Dismantling a cluster" {
 			continue
 		}
-		if b.where == "the host of the last primary" && (h.server() != server || h.property("ActiveState") != "inactive") {
+		if b.id == stop.id && (h.server() != server || h.property("ActiveState") != "inactive") {
 			h.Errorf("postmaster %d, before %d; the supervisor is %s", h.server(), server, h.property("ActiveState"))
 		}
 		h.do("bash", "-ec", words.Replace(strings.Join(b.lines, "\n")))

@@ -31,7 +31,7 @@ const monitoringFiles = "../../contrib/monitoring"
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
 	for file, pattern := range map[string]string{
-		"../../docs/runbooks.md": "\n## %s\n", "../../docs/monitoring.md": "| [%s](runbooks.md#",
+		"../../docs/runbooks.md":                         "\n## %s\n",
 		monitoringFiles + "/prometheus/pgvigil_test.yml": "alertname=%q, severity=",
 	} {
 		text, err := os.ReadFile(file)
@@ -295,14 +295,14 @@ func (s *story) monitor(p *prometheus) {
 // documented ensures that the documentation lists every metric that the supervisors export.
 func (s *story) documented(p *prometheus) {
 	s.Helper()
-	page, err := os.ReadFile("../../docs/monitoring.md")
+	page, err := os.ReadFile("../../docs/metrics.md")
 	s.do(err)
 	var names []string
 	s.do(p.get("/api/v1/label/__name__/values", nil, &names))
 	for _, name := range names {
 		own := strings.HasPrefix(name, "pgvigil_") || strings.HasPrefix(name, "patroni_")
 		if own && !strings.Contains(string(page), "| `"+name+"` |") {
-			s.Errorf("docs/monitoring.md lacks %s", name)
+			s.Errorf("docs/metrics.md lacks %s", name)
 		}
 	}
 }

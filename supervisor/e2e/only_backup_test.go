@@ -14,15 +14,15 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
-// onlyBackup loses all hosts, and new hosts begin with a backup as docs/operate.md describes. The
+// onlyBackup loses all hosts, and new hosts begin with a backup as docs/recovery.md describes. The
 // backup comes from pgBackRest with quorum durability, and from pg_basebackup with asynchronous
 // durability. It names the data directory of a lost host. The new hosts have another password for
 // replication.
 func onlyBackup(s *story) {
 	backup := filepath.Join(s.primary.Dir(), "backup")
-	where := "the host that begins with the files of pg_basebackup"
+	restore := "restore-basebackup"
 	if s.quorum {
-		where = "the host that begins with the backup"
+		restore = "restore-pgbackrest"
 		s.backUpWithArchive()
 	} else {
 		s.settle()
@@ -44,15 +44,9 @@ func onlyBackup(s *story) {
 		s.do(n.HealNetwork())
 		s.do(n.StartEtcd())
 	}
-	for _, b := range commands(s.T, "operate.md") {
-		switch b.where {
-		case where:
-			s.perform(b, first, "BACKUP", backup)
-		case "the other new hosts":
-			for _, n := range s.OtherNodes(first) {
-				s.perform(b, n)
-			}
-		}
+	s.perform(blockWithID(s.T, "recovery.md", restore), first, "BACKUP", backup)
+	for _, n := range s.OtherNodes(first) {
+		s.perform(blockWithID(s.T, "recovery.md", "restore-standbys"), n)
 	}
 	if epoch, err := s.ReadEpoch(s.Context()); err != nil || epoch != 1 {
 		s.Errorf("no new cluster: epoch %d, %v", epoch, err)
@@ -63,11 +57,7 @@ func onlyBackup(s *story) {
 func (s *story) backUpWithArchive() {
 	s.Helper()
 	s.archive()
-	for _, b := range commands(s.T, "operate.md") {
-		if b.where == "the primary's host" {
-			s.perform(b, s.primary)
-		}
-	}
+	s.perform(blockWithID(s.T, "backups.md", "first-backup"), s.primary)
 	s.moreAcks(50)
 	s.settle()
 	s.backrest(s.primary, "--stanza=demo check") // returns when the WAL is in the archive

@@ -13,6 +13,7 @@ import (
 
 // block is a code block of a page. It contains commands and the hosts that must run them.
 type block struct {
+	id      string // from the comment <!-- id --> above the block, if there is one
 	section string
 	where   string
 	hosts   []string // the hosts that where names; empty means all hosts
@@ -21,7 +22,7 @@ type block struct {
 }
 
 var (
-	headOrBlock = regexp.MustCompile("(?ms)^## ([^\n]+)$|^```sh\n# on ([^\n]+)\n(.*?)^```$")
+	headOrBlock = regexp.MustCompile("(?ms)^## ([^\n]+)$|^(?:<!-- (\\S+) -->\n)?```sh\n# on ([^\n]+)\n(.*?)^```$")
 	hostName    = regexp.MustCompile(`node\d`)
 )
 
@@ -39,14 +40,15 @@ func commands(t *testing.T, page string) (blocks []block) {
 			section = m[1]
 			continue
 		}
-		lines := strings.Split(strings.TrimSpace(strings.ReplaceAll(m[3], "\\\n", " ")), "\n")
+		lines := strings.Split(strings.TrimSpace(strings.ReplaceAll(m[4], "\\\n", " ")), "\n")
 		blocks = append(
 			blocks,
 			block{
-				section,
 				m[2],
-				hostName.FindAllString(m[2], -1),
-				strings.HasSuffix(m[2], "one after the other"),
+				section,
+				m[3],
+				hostName.FindAllString(m[3], -1),
+				strings.HasSuffix(m[3], "one after the other"),
 				lines,
 			},
 		)
@@ -55,4 +57,16 @@ func commands(t *testing.T, page string) (blocks []block) {
 		t.Fatalf("%d blocks of commands, of which %d say where", got, want)
 	}
 	return blocks
+}
+
+// blockWithID returns the code block of a page that has this id.
+func blockWithID(t *testing.T, page, id string) block {
+	t.Helper()
+	for _, b := range commands(t, page) {
+		if b.id == id {
+			return b
+		}
+	}
+	t.Fatalf("docs/%s has no block of commands below <!-- %s -->", page, id)
+	return block{}
 }

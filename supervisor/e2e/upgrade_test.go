@@ -14,7 +14,7 @@ import (
 )
 
 // TestMajorUpgrade upgrades a cluster from the oldest to the newest PostgreSQL version of the
-// tests, as docs/operate.md describes. No row may be lost.
+// tests, as docs/upgrade-postgresql.md describes. No row may be lost.
 func TestMajorUpgrade(t *testing.T) {
 	t.Parallel()
 	bins, err := bare.BinDirs()
@@ -32,29 +32,16 @@ func TestMajorUpgrade(t *testing.T) {
 
 	first := s.leader()
 	others := s.OtherNodes(first)
-	words := []string{"NEW_BIN_DIR", upgraded, "OLD_BIN_DIR", old}
-	for _, b := range commands(t, "operate.md") {
-		if b.section != "Major upgrades of PostgreSQL" {
-			continue
-		}
-		switch b.where {
-		case "every host, and last on the primary's host":
-			for _, n := range append(others, first) {
-				s.perform(b, n, words...)
-			}
-		case "the host that was the primary":
-			s.perform(b, first, words...)
-			s.forgetCluster(old, upgraded)
-		case "the host with the upgraded data":
-			s.perform(b, first, words...)
-		case "the hosts with the old data":
-			for _, n := range others {
-				s.perform(b, n, words...)
-			}
-		default:
-			t.Fatalf("nobody follows the commands on %s", b.where)
+	follow := func(id string, nodes ...*lab.Node) {
+		for _, n := range nodes {
+			s.perform(blockWithID(t, "upgrade-postgresql.md", id), n, "NEW_BIN_DIR", upgraded, "OLD_BIN_DIR", old)
 		}
 	}
+	follow("major-stop", append(others, first)...)
+	follow("major-convert", first)
+	s.forgetCluster(old, upgraded)
+	follow("major-start", first)
+	follow("major-standbys", others...)
 	s.healthy()
 	if got := s.value("show server_version"); !strings.HasPrefix(got, filepath.Base(filepath.Dir(upgraded))+".") {
 		t.Errorf("PostgreSQL is %s, and its programs are in %s", got, upgraded)

@@ -32,7 +32,7 @@ type way struct {
 }
 
 // TestTroubleshoot brings clusters into states that need a person. It then follows
-// docs/troubleshoot.md and docs/operate.md.
+// docs/troubleshoot.md, docs/etcd.md and docs/recovery.md.
 func TestTroubleshoot(t *testing.T) {
 	t.Parallel()
 	for durability, ways := range map[string][]way{
@@ -197,11 +197,7 @@ func loseMost(s *story) {
 	members := regexp.MustCompile(`(?s)members = \{.*?\}`)
 	alone := fmt.Sprintf("members = { %s = %q }", left.Name, left.EtcdPeerURL())
 	s.do(left.WriteConfig(members.ReplaceAllString(left.DefaultConfig(), alone)))
-	for _, b := range commands(s.T, "troubleshoot.md") {
-		if b.where == "the host that is left" {
-			s.perform(b, left)
-		}
-	}
+	s.perform(blockWithID(s.T, "etcd.md", "etcd-alone"), left)
 	s.do(left.WriteConfig(left.DefaultConfig()))
 	s.do(left.ReloadSupervisor())
 	s.replace(lost, "etcd")
@@ -210,48 +206,37 @@ func loseMost(s *story) {
 // pointInTime makes a backup with pgBackRest and restores the cluster to an earlier point in time.
 // The first attempt goes back too far.
 func pointInTime(s *story) {
-	var early, moment, timeline string
 	chosen := s.primary
 	s.archive()
-	for _, b := range commands(s.T, "operate.md") {
-		if b.section != "Backups" && b.section != "Going back to a point in time" {
-			continue
-		}
-		restore := func(to string, nodes ...*lab.Node) {
-			for _, n := range nodes {
-				s.perform(b, n, "2026-03-01 11:50:00+01", to, "TIMELINE", timeline)
-			}
-		}
-		switch b.where {
-		case "the primary's host":
-			s.perform(b, chosen)
-			early = s.value("select (clock_timestamp() + interval '1 s')::text") // pgBackRest counts whole seconds
-			s.moreAcks(50)
-			s.do(chosen.RequestSwitchover(s.Context(), s.standbys[0]))
-			s.moved()
-			s.healthy()
-			s.moreAcks(50)
-			s.settle()
-			moment, timeline = s.value("select clock_timestamp()::text"), s.value("select timeline_id from pg_control_checkpoint()")
-			s.later()
-			s.backrest(s.leader(), "--stanza=demo check") // returns when the WAL is in the archive
-		case "the host that gets the backup":
-			restore(early, chosen)
-			s.do(chosen.TerminateSupervisor(patience))
-			s.do(os.RemoveAll(chosen.DataDir()))
-			restore(moment, chosen)
-		case "the others":
-			restore("", s.OtherNodes(chosen)...)
-		default:
-			restore("", s.Nodes...)
+	s.perform(blockWithID(s.T, "backups.md", "first-backup"), chosen)
+	early := s.value("select (clock_timestamp() + interval '1 s')::text") // pgBackRest counts whole seconds
+	s.moreAcks(50)
+	s.do(chosen.RequestSwitchover(s.Context(), s.standbys[0]))
+	s.moved()
+	s.healthy()
+	s.moreAcks(50)
+	s.settle()
+	moment, timeline := s.value("select clock_timestamp()::text"), s.value("select timeline_id from pg_control_checkpoint()")
+	s.later()
+	s.backrest(s.leader(), "--stanza=demo check") // returns when the WAL is in the archive
+
+	follow := func(id, to string, nodes ...*lab.Node) {
+		for _, n := range nodes {
+			s.perform(blockWithID(s.T, "recovery.md", id), n, "2026-03-01 11:50:00+01", to, "TIMELINE", timeline)
 		}
 	}
+	follow("pitr-stop", "", s.Nodes...)
+	follow("pitr-restore", early, chosen)
+	s.do(chosen.TerminateSupervisor(patience))
+	s.do(os.RemoveAll(chosen.DataDir()))
+	follow("pitr-restore", moment, chosen)
+	follow("pitr-standbys", "", s.OtherNodes(chosen)...)
 }
 
-// archive configures all nodes as docs/operate.md describes for pgBackRest.
+// archive configures all nodes as docs/backups.md describes for pgBackRest.
 func (s *story) archive() {
 	s.Helper()
-	lines := regexp.MustCompile(`(?m)^    (archive|restore)_command = .*\n`).FindAllString(page(s, "operate.md"), -1)
+	lines := regexp.MustCompile(`(?m)^    (archive|restore)_command = .*\n`).FindAllString(page(s, "backups.md"), -1)
 	if len(lines) != 2 {
 		s.Fatalf("the page has these lines for an archive: %q", lines)
 	}
@@ -563,12 +548,8 @@ func (s *story) restoreSnapshot(n *lab.Node, programs, snapshot string) {
 	for _, peer := range s.Nodes {
 		members = append(members, peer.Name+"="+peer.EtcdPeerURL())
 	}
-	for _, b := range commands(s.T, "troubleshoot.md") {
-		if b.where == "every host with an embedded etcd" {
-			s.perform(b, n, "etcdutl", programs+"/etcdutl", "FILE", snapshot, "NAME", n.Name,
-				"MEMBERS", strings.Join(members, ","), "URL", n.EtcdPeerURL())
-		}
-	}
+	s.perform(blockWithID(s.T, "etcd.md", "etcd-snapshot"), n, "etcdutl", programs+"/etcdutl", "FILE", snapshot, "NAME", n.Name,
+		"MEMBERS", strings.Join(members, ","), "URL", n.EtcdPeerURL())
 }
 
 // copy replaces a directory by a copy of another one. The copy has the same owners and modes.

@@ -14,7 +14,7 @@ import (
 // TestMetricsTable ensures that the documentation lists all metrics of the server. With -update it
 // writes the table: see make generate.
 func TestMetricsTable(t *testing.T) {
-	const page, begin, end = "../../../docs/monitoring.md", "<!-- metrics -->\n", "<!-- end -->"
+	const page, begin, end = "../../../docs/metrics.md", "<!-- metrics -->\n", "<!-- end -->"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

@@ -108,7 +108,7 @@ func TestBodyFields(t *testing.T) {
 
 // TestDocumentedBodies sends an event with each example of the manual.
 func TestDocumentedBodies(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/monitoring.md")
+	page, err := os.ReadFile("../../../../docs/notifications.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package patronitest reads the tables of docs/migrate-from-patroni.md, so that tests can check
+// Package patronitest reads the tables of docs/patroni-reference.md, so that tests can check
 // what the page promises.
 package patronitest
 
@@ -12,7 +12,7 @@ import (
 )
 
 // Page is the path of the page for the packages beside package patroni.
-const Page = "../../../../docs/migrate-from-patroni.md"
+const Page = "../../../../docs/patroni-reference.md"
 
 // Row is a row of a table.
 type Row struct {
