@@ -93,7 +93,7 @@ func (s *story) reconnectStandby(primary, n *lab.Node) {
 	})
 }
 
-// replaceJoinSecret replaces the join secret host by host, in the three steps of docs/operate.md.
+// replaceJoinSecret replaces the join secret host by host, in the three steps of docs/tls.md.
 // On a busy machine, the restart of the primary's supervisor may last so long that another node
 // takes over.
 func (s *story) replaceJoinSecret() {

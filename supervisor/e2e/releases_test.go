@@ -23,7 +23,7 @@ import (
 const releaseSecret = "the secret of the samples"
 
 // TestUpgradeFromRelease upgrades a running cluster from the real programs of each earlier release,
-// member by member, and takes it back as docs/install.md says. PGVIGIL_TEST_RELEASES lists the
+// member by member, and takes it back as docs/upgrade.md says. PGVIGIL_TEST_RELEASES lists the
 // directories of these programs. If PGVIGIL_SAMPLES names a directory, the test also saves there
 // what each release has stored.
 func TestUpgradeFromRelease(t *testing.T) {

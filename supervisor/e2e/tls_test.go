@@ -12,7 +12,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 )
 
-// toTLS changes a running cluster to TLS, one host after the other, as docs/operate.md describes.
+// toTLS changes a running cluster to TLS, one host after the other, as docs/tls.md describes.
 // First every supervisor and every PostgreSQL accepts connections with and without TLS. Then the
 // standbys require TLS from the primary.
 func toTLS(s *story) {

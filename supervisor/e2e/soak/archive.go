@@ -29,7 +29,7 @@ func (w *world) setArchive(state archiveState) error {
 	return os.WriteFile(w.archiveStateFile(), []byte(state+"\n"), 0o644)
 }
 
-// configureArchive sets pgBackRest up on a node as docs/operate.md says, with a repository that all
+// configureArchive sets pgBackRest up on a node as docs/backups.md says, with a repository that all
 // nodes share. It returns the lines for the block "postgres". pgBackRest makes a backup only if
 // archive_command contains its name.
 func (w *world) configureArchive(n *lab.Node) (string, error) {

@@ -27,7 +27,7 @@ func (r *setupRun) limitAccounts(ctx context.Context) {
 	}
 	if !doctor.HasMemoryForLimits() {
 		fmt.Fprintln(r.app.Err, "Setup does not limit the memory of ordinary accounts, because this host has less than 7 GiB.\n"+
-			"The section \"Ordinary accounts\" in docs/install.md says what you can do.")
+			"The section \"Ordinary accounts\" in docs/hardening.md says what you can do.")
 		return
 	}
 	enable, inSession := []string{"enable", "--quiet", limitsUnit}, doctor.HasPostgresInSession()

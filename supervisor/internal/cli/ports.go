@@ -98,7 +98,7 @@ func (r *setupRun) protectPorts(ctx context.Context) {
 		_ = systemctl(ctx, "reset-failed", portsUnit)
 	}
 	fmt.Fprintf(r.app.Err, "Ordinary accounts of this host can still %s: %s\n"+
-		"The section \"Ordinary accounts\" in docs/install.md says what you can do.\n", rules, makeLinesPrintable(err.Error()))
+		"The section \"Ordinary accounts\" in docs/hardening.md says what you can do.\n", rules, makeLinesPrintable(err.Error()))
 }
 
 // isForUnits reports whether the units of the package use the new configuration, and setup may

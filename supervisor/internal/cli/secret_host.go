@@ -43,7 +43,7 @@ func (a *App) newRotatingHost() (*rotatingHost, error) {
 	instance, forUnits := platform.InstanceOf(filepath.Clean(path))
 	if !forUnits || cfg.Certificates == nil || cfg.API.TLS == nil || cfg.Heartbeats.SecretFile != cfg.Certificates.SecretFile {
 		return nil, usageErrorf("this command is for clusters as pgvigil setup creates them: in %s, with one secret for certificates "+
-			"and heartbeats. For others, see \"Replacing the join secret\" in docs/operate.md", platform.ConfigDir)
+			"and heartbeats. For others, see \"Rotating by hand\" in docs/tls.md", platform.ConfigDir)
 	}
 	owner, err := daemon.FindUser(cfg.Server.User)
 	files := rotation.Files{Cluster: cfg.Cluster.Name, Secret: cfg.Certificates.SecretFile, UID: owner.UID, GID: owner.GID}
@@ -100,7 +100,7 @@ func (h *rotatingHost) checkEtcdTakesPart(ctx context.Context, site provision.Si
 		onMember := err == nil && slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Host == u.Hostname() })
 		if !onMember || site.EtcdEndpoints() == nil && u.Hostname() == h.cfg.Server.Host {
 			return fmt.Errorf("pgvigil cannot replace the certificates of etcd at %s: they must be on a member's host, in %s. "+
-				"See \"Replacing the join secret\" in docs/operate.md", endpoint, site.Platform.EtcdDir)
+				"See \"Rotating by hand\" in docs/tls.md", endpoint, site.Platform.EtcdDir)
 		}
 	}
 	return nil

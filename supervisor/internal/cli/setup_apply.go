@@ -193,7 +193,7 @@ func (r *setupRun) checkMayReplace(ctx context.Context, site provision.Site) err
 				"changed nothing. If you want that, first run: systemctl stop %s", site.SupervisorUnit())
 		case !usesSameEtcd(present, wanted) || (present.API.TLS == nil) != (wanted.API.TLS == nil):
 			return codedErrorf(ExitRefused, "the flags give the running member another etcd or other certificates, so setup changed nothing. "+
-				"Check --etcd and --certificates. docs/operate.md says how to move to another etcd, or to TLS")
+				"Check --etcd and --certificates. docs/etcd.md says how to move to another etcd, and docs/tls.md how to move to TLS")
 		}
 	}
 	if r.force {

@@ -269,7 +269,7 @@ func TestReplayedBallot(t *testing.T) {
 }
 
 // TestSecretReplacedMemberByMember replaces the secret of a running cluster in the three steps of
-// docs/operate.md. In the end the members have only the new secret, and must believe all records.
+// docs/tls.md. In the end the members have only the new secret, and must believe all records.
 // The leadership must go on, even if its epoch began long before.
 func TestSecretReplacedMemberByMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -7,7 +7,7 @@
 // files commands.go and calls.go have the commands of patronictl and the calls of the REST
 // interface.
 //
-// Error messages and the tables in docs/migrate-from-patroni.md are made from these tables.
+// Error messages and the tables in docs/patroni-reference.md are made from these tables.
 package patroni
 
 import (

@@ -24,7 +24,7 @@ func reportPortGuard(r *report, rules portguard.Rules, state portguard.State, re
 		r.warn(id, "systemctl reload pgvigil-ports",
 			"the ports are protected from ordinary accounts as an earlier configuration says")
 	case portguard.Impossible:
-		r.note(id, "if you do not trust all accounts of this host, see the section \"Ordinary accounts\" in docs/install.md",
+		r.note(id, "if you do not trust all accounts of this host, see the section \"Ordinary accounts\" in docs/hardening.md",
 			"ordinary accounts of this host can %s, and pgvigil cannot prevent this: %s", rules, reason)
 	default:
 		r.note(id, "if you do not trust all accounts of this host: systemctl enable --now pgvigil-ports",
