@@ -6,13 +6,18 @@ package patronitest
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 )
 
-// Page is the path of the page for the packages beside package patroni.
-const Page = "../../../../docs/patroni-reference.md"
+// Page is the path of the page, for tests in any directory.
+var Page = func() string {
+	_, self, _, _ := runtime.Caller(0)
+	return filepath.Join(filepath.Dir(self), "../../../../../docs/patroni-reference.md")
+}()
 
 // Row is a row of a table.
 type Row struct {
