@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package patronitest reads the tables of docs/migrate-from-patroni.md, so that tests can check
+// Package patronitest reads the tables of docs/patroni-reference.md, so that tests can check
 // what the page promises.
 package patronitest
 
@@ -16,7 +16,7 @@ import (
 // Page is the path of the page, for tests in any directory.
 var Page = func() string {
 	_, self, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(self), "../../../../../docs/migrate-from-patroni.md")
+	return filepath.Join(filepath.Dir(self), "../../../../../docs/patroni-reference.md")
 }()
 
 // Row is a row of a table.
