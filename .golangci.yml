@@ -32,6 +32,18 @@ linters:
           files: ["**/supervisor/internal/core/*.go", "**/supervisor/internal/cluster/*.go", "!$test"]
           list-mode: strict
           allow: [cmp, errors, fmt, iter, maps, slices, strconv, strings, github.com/pgvigil/pgvigil/supervisor/internal/cluster]
+        operation: # pure like the core; time only for its types
+          files: ["**/supervisor/internal/operation/*.go", "!$test"]
+          list-mode: strict
+          allow:
+            - cmp
+            - fmt
+            - slices
+            - strconv
+            - strings
+            - time
+            - github.com/pgvigil/pgvigil/supervisor/internal/cluster
+            - github.com/pgvigil/pgvigil/supervisor/internal/core
         sim: # no clock, and random numbers from a seed only
           files: ["**/supervisor/internal/testkit/sim/*.go", "!$test"]
           list-mode: strict
@@ -48,6 +60,7 @@ linters:
             - sync
             - github.com/pgvigil/pgvigil/supervisor/internal/cluster
             - github.com/pgvigil/pgvigil/supervisor/internal/core
+            - github.com/pgvigil/pgvigil/supervisor/internal/operation
             - github.com/pgvigil/pgvigil/supervisor/internal/testkit/dcsmodel
             - github.com/pgvigil/pgvigil/supervisor/internal/testkit/pgmodel
         pgmodel: # no clock, no randomness at all
@@ -183,6 +196,7 @@ linters:
             - time
             - github.com/pgvigil/pgvigil/supervisor/internal/cluster
             - github.com/pgvigil/pgvigil/supervisor/internal/core
+            - github.com/pgvigil/pgvigil/supervisor/internal/operation
             - github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata
             - github.com/pgvigil/pgvigil/supervisor/internal/text/phrase
             - github.com/pgvigil/pgvigil/supervisor/internal/report/status

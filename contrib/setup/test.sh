@@ -82,7 +82,7 @@ mapfile -t pure < <(go list ./proto/... ./supervisor/... | grep -vxFf <(go list 
 
 # The function all runs these packages, and these tests of the PostgreSQL plugin, with the race
 # detector instead of without it. Only the subtests of this plugin have names that end with _bin.
-concurrent=(./supervisor/internal/{pluginhost,peers,loop,api,report/events,daemon/clustersettings,report/notifications} ./plugins/etcd/internal/store ./plugins/sdk)
+concurrent=(./supervisor/internal/{pluginhost,peers,loop,dcs,api,api/listener,report/events,daemon/clustersettings,report/notifications} ./plugins/etcd/internal/store ./plugins/sdk)
 concurrent_postgres='^TestConformance$/_bin$|^Test(ConfigureDuring(Start|Adoption)|CrashUnderLoad|PasswordChangeIsKept|PromoteCallBreaksOff|InterruptedRewind)$'
 
 # make test leaves these tests out, so that CI needs less than 40 minutes. The part slow runs all of
