@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 )
@@ -102,7 +103,7 @@ func (d Directory) setMark(name, mark string) error {
 }
 
 func (d Directory) removeMark(name, mark string) error {
-	if err := os.Remove(d.markPath(name, mark)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := pgconf.RemoveIfExists(d.markPath(name, mark)); err != nil {
 		return fmt.Errorf("archive status: %w", err)
 	}
 	return nil

@@ -4,11 +4,7 @@ package archive
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
@@ -76,8 +72,7 @@ func (p Progress) IsKnown() bool { return p.Timeline != 0 }
 // safe: a new primary then archives all WAL that it has.
 func LoadProgress(c *config.Config) Progress {
 	var p Progress
-	raw, err := os.ReadFile(c.StatePath(progressFile))
-	if err != nil || json.Unmarshal(raw, &p) != nil || p.Version != progressVersion {
+	if found, _ := pgconf.ReadJSON(c.StatePath(progressFile), &p); !found || p.Version != progressVersion {
 		return Progress{}
 	}
 	return p
@@ -87,19 +82,12 @@ func LoadProgress(c *config.Config) Progress {
 // segment while it lists its files seems to go back. The stored progress does not.
 func (p Progress) Store(c *config.Config) (Progress, error) {
 	if !p.IsKnown() {
-		if err := os.Remove(c.StatePath(progressFile)); !errors.Is(err, fs.ErrNotExist) {
-			return p, err
-		}
-		return p, nil
+		return p, pgconf.RemoveIfExists(c.StatePath(progressFile))
 	}
 	if old := LoadProgress(c); old.SystemID == p.SystemID && old.Timeline == p.Timeline {
 		p.NextSegment = max(p.NextSegment, old.NextSegment)
 	}
-	raw, err := json.Marshal(p)
-	if err == nil {
-		_, err = pgconf.WriteFile(c.OS, c.StatePath(progressFile), append(raw, '\n'))
-	}
-	return p, err
+	return p, pgconf.SaveState(c, progressFile, p)
 }
 
 // along returns the part of the progress that is true for the history of a directory. The segments

@@ -4,19 +4,16 @@ package basebackup
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 )
 
 // Report receives the progress of a copy: the phase, the bytes done, and all bytes. A number is 0
@@ -42,11 +39,7 @@ func Run(ctx context.Context, c *config.Config, source pgconf.Peer, replace bool
 		return err
 	}
 	report("copying", 0, 0)
-	line := func(s string) {
-		if done, total, ok := parseProgress(s); ok {
-			report("copying", done, total)
-		}
-	}
+	line := process.ProgressLines(func(done, total uint64) { report("copying", done, total) })
 	if err := copyLimit(c, source, dir).Run(ctx, copyCommand(c, source, dir, l.options), line); err != nil {
 		return fmt.Errorf("copy of %s: %w", source.Name, err)
 	}
@@ -131,26 +124,10 @@ func copyCommand(c *config.Config, source pgconf.Peer, dir string, options []str
 	return cmd
 }
 
-var progressLine = regexp.MustCompile(`^(\d+)/(\d+) kB `)
-
-// parseProgress parses a line of pg_basebackup such as "12345/23456 kB (52%), 0/1 tablespace".
-func parseProgress(line string) (done, total uint64, ok bool) {
-	m := progressLine.FindStringSubmatch(line)
-	if m == nil {
-		return 0, 0, false
-	}
-	done, err := strconv.ParseUint(m[1], 10, 50)
-	if err != nil {
-		return 0, 0, false
-	}
-	total, err = strconv.ParseUint(m[2], 10, 50)
-	return done << 10, total << 10, err == nil
-}
-
 // prepareStandby turns the copy into the data directory of a standby on this member.
 func prepareStandby(c *config.Config, dir string) error {
 	for _, leftover := range []string{"postmaster.opts", "current_logfiles"} {
-		if err := os.Remove(filepath.Join(dir, leftover)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := pgconf.RemoveIfExists(filepath.Join(dir, leftover)); err != nil {
 			return fmt.Errorf("copy: %w", err)
 		}
 	}

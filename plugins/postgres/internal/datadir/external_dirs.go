@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
@@ -109,12 +110,8 @@ func RemoveUnlinked(c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	needed := map[string]bool{}
-	for _, o := range used {
-		needed[o.Path] = true
-	}
 	for _, o := range doomed {
-		if !needed[o.Path] {
+		if !slices.ContainsFunc(used, func(u ExternalDir) bool { return u.Path == o.Path }) {
 			if err := o.removeFiles(); err != nil {
 				return fmt.Errorf("remains of an earlier copy: %w", err)
 			}
@@ -124,15 +121,8 @@ func RemoveUnlinked(c *config.Config) error {
 }
 
 func readRemovals(c *config.Config) ([]ExternalDir, error) {
-	raw, err := os.ReadFile(c.StatePath(removalsFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
 	var out []ExternalDir
-	if err := json.Unmarshal(raw, &out); err != nil {
+	if _, err := pgconf.ReadJSON(c.StatePath(removalsFile), &out); err != nil {
 		return nil, fmt.Errorf("%s: %w", c.StatePath(removalsFile), err)
 	}
 	return out, nil
@@ -140,11 +130,7 @@ func readRemovals(c *config.Config) ([]ExternalDir, error) {
 
 func writeRemovals(c *config.Config, list []ExternalDir) error {
 	if len(list) == 0 {
-		err := os.Remove(c.StatePath(removalsFile))
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		return err
+		return pgconf.RemoveIfExists(c.StatePath(removalsFile))
 	}
 	raw, err := json.Marshal(list)
 	if err != nil {

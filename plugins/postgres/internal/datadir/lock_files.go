@@ -5,13 +5,13 @@ package datadir
 import (
 	"errors"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 )
 
 // RemoveStaleLockFiles removes the lock files of a server that has ended: postmaster.pid, and those
@@ -21,23 +21,16 @@ import (
 // Call it only if it is proven that no process uses the data directory. Otherwise a second server
 // could start there.
 func RemoveStaleLockFiles(c *config.Config) error {
-	err := removeIfExists(filepath.Join(c.DataDir, pidFile))
+	err := pgconf.RemoveIfExists(filepath.Join(c.DataDir, pidFile))
 	for _, dir := range append([]string{c.SocketDir}, c.MoreSocketDirs...) {
 		socket := filepath.Join(dir, ".s.PGSQL."+c.PortString())
 		// A copy of the data directory contains the lock file of the server that it came from.
 		isInside := strings.HasPrefix(socket, c.DataDir+"/")
 		if isInside || namesDataDir(socket+".lock", c.DataDir) {
-			err = errors.Join(err, removeIfExists(socket+".lock"))
+			err = errors.Join(err, pgconf.RemoveIfExists(socket+".lock"))
 		}
 	}
 	return err
-}
-
-func removeIfExists(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
 }
 
 // namesDataDir reports whether the lock file beside a socket was written by a server that used the

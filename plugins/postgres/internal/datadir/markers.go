@@ -100,16 +100,11 @@ func (m Mark) Set(c *config.Config, dir string) error {
 
 // IsSet reports whether the data directory has the mark.
 func (m Mark) IsSet(c *config.Config) (bool, error) {
-	raw, err := os.ReadFile(c.StatePath(string(m)))
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("mark on the data directory: %w", err)
-	}
 	var was identity
-	if err := json.Unmarshal(raw, &was); err != nil {
+	if found, err := pgconf.ReadJSON(c.StatePath(string(m)), &was); err != nil {
 		return false, fmt.Errorf("mark on the data directory: %w", err)
+	} else if !found {
+		return false, nil
 	}
 	is, err := m.readIdentity(c.DataDir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -4,9 +4,6 @@ package datadir
 
 import "github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 
-// shuttingDown is the state of a primary during its shutdown checkpoint.
-const shuttingDown State = 3
-
 // IsProgress reports whether an activity of the server in dir is progress. Computing alone counts
 // only while the server can have no sessions. Otherwise a session in an endless loop could hold up
 // a shutdown for ever.

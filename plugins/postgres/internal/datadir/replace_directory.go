@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/atomicfile"
 )
 
@@ -47,7 +48,7 @@ func InstallDir(c *config.Config, dir, aside string) error {
 		if err := renameDurably(c.DataDir, aside); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("old data directory: %w", err)
 		}
-	} else if err := os.Remove(c.DataDir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	} else if err := pgconf.RemoveIfExists(c.DataDir); err != nil {
 		return fmt.Errorf("empty data directory: %w", err)
 	}
 	return renameDurably(dir, c.DataDir)

@@ -13,19 +13,19 @@ import (
 // State is the state of a server in pg_control, as a number of PostgreSQL.
 type State uint32
 
-// The states of a running server.
+// The states that the plugin asks for.
 const (
-	InCrashRecovery   State = 4
-	InArchiveRecovery State = 5
-	InProduction      State = 6
+	ShutDown           State = 1
+	ShutDownInRecovery State = 2
+	shuttingDown       State = 3 // a primary during its shutdown checkpoint
+	InCrashRecovery    State = 4
+	InArchiveRecovery  State = 5
+	InProduction       State = 6
 )
 
 // ReadState returns the state of a server and the time when PostgreSQL last wrote pg_control. It
-// starts no program, so it may be called often.
+// starts no program, so it may be called often. The state has the same offset in all versions.
 func ReadState(dir string) (State, time.Time, error) {
-	// The system identifier and two version numbers precede this offset. The offset is the same in
-	// all supported versions.
-	const offset = 16
 	f, err := os.Open(filepath.Join(dir, "global", "pg_control"))
 	if err != nil {
 		return 0, time.Time{}, fmt.Errorf("pg_control: %w", err)
@@ -36,7 +36,7 @@ func ReadState(dir string) (State, time.Time, error) {
 		return 0, time.Time{}, fmt.Errorf("pg_control: %w", err)
 	}
 	var state [4]byte
-	if _, err := f.ReadAt(state[:], offset); err != nil {
+	if _, err := f.ReadAt(state[:], atState); err != nil {
 		return 0, time.Time{}, fmt.Errorf("pg_control: %w", err)
 	}
 	return State(binary.NativeEndian.Uint32(state[:])), info.ModTime(), nil

@@ -64,14 +64,9 @@ func (c Control) minReplayed() wal.LSN {
 	return c.Redo
 }
 
-// FindWALEnd reads the WAL from the latest checkpoint to its end. The hints are later positions
-// where records started. If a record still starts at a hint, the WAL before it need not be read.
-func FindWALEnd(dir string, c Control, hints ...wal.LSN) (WALEnd, error) {
-	return ReadWALEnd(context.Background(), dir, c, nil, hints...)
-}
-
-// ReadWALEnd is FindWALEnd for WAL that may take minutes to read. It ends with ctx, and calls
-// advanced before each read unless advanced is nil.
+// ReadWALEnd reads the WAL from the latest checkpoint to its end, which may take minutes. It calls
+// advanced before each read unless advanced is nil. The hints are later positions where records
+// started. If a record still starts at a hint, the WAL before it need not be read.
 func ReadWALEnd(ctx context.Context, dir string, c Control, advanced func(), hints ...wal.LSN) (WALEnd, error) {
 	r, _, err := openWAL(dir, c)
 	if err != nil {

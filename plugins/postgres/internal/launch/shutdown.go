@@ -4,7 +4,6 @@ package launch
 
 import (
 	"context"
-	"encoding/binary"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -60,7 +59,8 @@ func (s Shutdown) fastShutdown(
 		}
 		if len(s.Consumers) > 0 && !w.checkpointed && time.Since(began) >= consumerPatience {
 			phase("ending consumers of logical replication")
-			endConsumers(c, s.Consumers)
+			// This is what pg_terminate_backend does. The slots keep what the consumers confirmed.
+			signalProcesses(c, s.Consumers, syscall.SIGTERM)
 			s.Consumers = nil
 		}
 	}
@@ -69,31 +69,8 @@ func (s Shutdown) fastShutdown(
 // shutDownWritten reports whether pg_control says that the server was shut down properly. A server
 // writes this at the very end. A running server has this state only while it starts.
 func shutDownWritten(dir string) bool {
-	const (
-		offset                       = 16 // the offset of the state, after the system identifier and two version numbers
-		shutDown, shutDownInRecovery = 1, 2
-	)
-	f, err := os.Open(filepath.Join(dir, "global", "pg_control"))
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	var state [4]byte
-	if _, err := f.ReadAt(state[:], offset); err != nil {
-		return false
-	}
-	s := binary.NativeEndian.Uint32(state[:])
-	return s == shutDown || s == shutDownInRecovery
-}
-
-// endConsumers ends walsenders in the same way as pg_terminate_backend. Their slots keep what the
-// consumers confirmed.
-func endConsumers(c *config.Config, pids []int) {
-	for _, pid := range pids {
-		if ours, err := process.IsPostgresIn(pid, c.DataDir); err == nil && ours {
-			_ = syscall.Kill(pid, syscall.SIGTERM)
-		}
-	}
+	state, _, err := datadir.ReadState(dir)
+	return err == nil && (state == datadir.ShutDown || state == datadir.ShutDownInRecovery)
 }
 
 // shutdownWatch follows the progress of a fast shutdown.

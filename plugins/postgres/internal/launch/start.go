@@ -148,10 +148,7 @@ func openLog(c *config.Config) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("server log: %w", err)
 	}
-	if !c.OS.DropRoot {
-		return f, nil
-	}
-	if err := f.Chown(int(c.OS.UID), int(c.OS.GID)); err != nil {
+	if err := c.OS.TakeFile(f); err != nil {
 		f.Close()
 		return nil, fmt.Errorf("owner of the server log: %w", err)
 	}

@@ -32,11 +32,6 @@ type Shutdown struct {
 	AwaitArchiver bool
 }
 
-// Stop stops the server as Shutdown.Stop does, and does not wait for the archiver.
-func Stop(ctx context.Context, c *config.Config, patience time.Duration, consumers []int, phase func(string)) error {
-	return Shutdown{Patience: patience, Consumers: consumers}.Stop(ctx, c, phase)
-}
-
 // Stop stops the server of the data directory. It returns when no process of the server and no
 // launcher is left. It tries a fast shutdown as long as that advances, then an immediate shutdown,
 // then SIGKILL to every process.
@@ -131,9 +126,7 @@ func KillRemaining(ctx context.Context, c *config.Config, phase func(string)) er
 		if waited == 0 {
 			phase("killing")
 		}
-		for _, pid := range left {
-			killProcess(c, pid)
-		}
+		signalProcesses(c, left, syscall.SIGKILL)
 		select {
 		case <-tick.C:
 			waited += killInterval
@@ -143,11 +136,13 @@ func KillRemaining(ctx context.Context, c *config.Config, phase func(string)) er
 	}
 }
 
-// killProcess checks once more that the process belongs to the data directory and then kills it.
-// The system may have given the PID to another process.
-func killProcess(c *config.Config, pid int) {
-	if ours, err := process.IsPostgresIn(pid, c.DataDir); err == nil && ours {
-		_ = syscall.Kill(pid, syscall.SIGKILL)
+// signalProcesses checks once more that each process belongs to the data directory, and then sends
+// it the signal. The system may have given a PID to another process.
+func signalProcesses(c *config.Config, pids []int, signal syscall.Signal) {
+	for _, pid := range pids {
+		if ours, err := process.IsPostgresIn(pid, c.DataDir); err == nil && ours {
+			_ = syscall.Kill(pid, signal)
+		}
 	}
 }
 

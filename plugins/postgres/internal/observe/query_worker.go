@@ -99,9 +99,6 @@ func (p *queryWorker) askPendingSettings(ctx context.Context) (pending []string,
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, row := range sets[0] {
-		pending = append(pending, row[0])
-	}
 	has = map[string]int{}
 	for _, row := range sets[1] {
 		n, err := strconv.Atoi(row[1])
@@ -110,7 +107,7 @@ func (p *queryWorker) askPendingSettings(ctx context.Context) (pending []string,
 		}
 		has[row[0]] = n
 	}
-	return pending, has, nil
+	return sets[0].FirstColumn(), has, nil
 }
 
 // connect opens a session on this server. It keeps an existing session if possible.

@@ -38,10 +38,7 @@ func (p *queryWorker) askRefusedLines(ctx context.Context, version uint32) (stri
 	if err != nil || len(sets) == 0 {
 		return "", err
 	}
-	var out []string
-	for _, row := range sets[0] {
-		out = append(out, row[0])
-	}
+	out := sets[0].FirstColumn()
 	if len(out) == 0 {
 		return "", nil
 	}

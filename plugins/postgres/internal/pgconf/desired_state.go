@@ -3,11 +3,7 @@
 package pgconf
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 )
@@ -96,25 +92,11 @@ const intentFile = "intent.json"
 // LoadIntent reads the stored intent. The intent is empty if none was stored.
 func LoadIntent(c *config.Config) (Intent, error) {
 	var in Intent
-	raw, err := os.ReadFile(c.StatePath(intentFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return in, nil
-	}
-	if err != nil {
-		return in, fmt.Errorf("stored intent: %w", err)
-	}
-	if err := json.Unmarshal(raw, &in); err != nil {
+	if _, err := ReadJSON(c.StatePath(intentFile), &in); err != nil {
 		return in, fmt.Errorf("stored intent: %w", err)
 	}
 	return in, nil
 }
 
 // Save stores the intent durably.
-func (in Intent) Save(c *config.Config) error {
-	raw, err := json.Marshal(in)
-	if err != nil {
-		return fmt.Errorf("intent: %w", err)
-	}
-	_, err = WriteFile(c.OS, c.StatePath(intentFile), append(raw, '\n'))
-	return err
-}
+func (in Intent) Save(c *config.Config) error { return SaveState(c, intentFile, in) }

@@ -4,10 +4,13 @@ package pgconf
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/atomicfile"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/stored"
@@ -41,4 +44,42 @@ func replaceContent(a process.Account, path, old, content string) error {
 	}
 	o := atomicfile.Options{Perm: 0o600, Prepare: a.TakeFile, Confirm: confirm}
 	return atomicfile.WriteWith(path, []byte(content), o)
+}
+
+// readIfExists returns the content of a file. It is empty if the file does not exist.
+func readIfExists(path string) (string, error) {
+	raw, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return string(raw), err
+}
+
+// RemoveIfExists removes a file. It is no error if there is none.
+func RemoveIfExists(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// SaveState stores a value as a line of JSON in the state directory.
+func SaveState(c *config.Config, name string, value any) error {
+	raw, err := json.Marshal(value)
+	if err == nil {
+		_, err = WriteFile(c.OS, c.StatePath(name), append(raw, '\n'))
+	}
+	return err
+}
+
+// ReadJSON reads a file into value, and reports whether it did. A missing file is no error.
+func ReadJSON(path string, value any) (found bool, err error) {
+	raw, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(raw, value)
+	}
+	return err == nil, err
 }

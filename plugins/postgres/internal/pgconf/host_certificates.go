@@ -188,7 +188,7 @@ func makeParents(c *config.Config, name string) error {
 	if info, err := os.Lstat(dir); err == nil && info.IsDir() {
 		return nil
 	}
-	if err := errors.Join(removeIfExists(dir), os.Mkdir(dir, 0o700)); err != nil {
+	if err := errors.Join(RemoveIfExists(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return err
 	}
 	return errors.Join(c.OS.TakeOwnership(dir), atomicfile.SyncDir(filepath.Dir(dir)))

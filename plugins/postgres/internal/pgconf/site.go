@@ -5,7 +5,6 @@ package pgconf
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -186,8 +185,7 @@ const checkedSiteFile = "site.json"
 // was stored.
 func LoadSite(c *config.Config) Site {
 	var s Site
-	raw, err := os.ReadFile(c.StatePath(checkedSiteFile))
-	if err != nil || json.Unmarshal(raw, &s) != nil {
+	if found, _ := ReadJSON(c.StatePath(checkedSiteFile), &s); !found {
 		return Site{} // without a stored result, the lines are checked again
 	}
 	return s
@@ -195,11 +193,7 @@ func LoadSite(c *config.Config) Site {
 
 // Save stores the lines and which of them PostgreSQL refuses.
 func (s Site) Save(c *config.Config) error {
-	raw, err := json.Marshal(s)
-	if err != nil {
-		return fmt.Errorf("judgement on settings: %w", err)
-	}
-	_, err = WriteFile(c.OS, c.StatePath(checkedSiteFile), append(raw, '\n'))
+	err := SaveState(c, checkedSiteFile, s)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -3,11 +3,8 @@
 package pgconf
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -45,19 +42,12 @@ func NextStartSettings(c *config.Config, site Site) (StartSettings, error) {
 // LoadStartSettings reads the settings of the last successful start. It returns false if none were
 // saved.
 func LoadStartSettings(c *config.Config) (s StartSettings, ok bool) {
-	raw, err := os.ReadFile(c.StatePath(startedFile))
-	return s, err == nil && json.Unmarshal(raw, &s) == nil
+	ok, _ = ReadJSON(c.StatePath(startedFile), &s)
+	return s, ok
 }
 
 // Save stores the settings as those with which PostgreSQL started.
-func (s StartSettings) Save(c *config.Config) error {
-	raw, err := json.Marshal(s)
-	if err != nil {
-		return fmt.Errorf("settings of a start: %w", err)
-	}
-	_, err = WriteFile(c.OS, c.StatePath(startedFile), append(raw, '\n'))
-	return err
-}
+func (s StartSettings) Save(c *config.Config) error { return SaveState(c, startedFile, s) }
 
 // RevertedTo returns a copy of the site's lines that uses the settings of an earlier start. If a
 // setting has changed since that start, its new line becomes a refused line with why as the reason,

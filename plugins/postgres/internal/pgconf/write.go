@@ -4,7 +4,6 @@ package pgconf
 
 import (
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -122,15 +121,6 @@ func setUnreadableAside(c *config.Config, dir string) error {
 	return failed
 }
 
-// readIfExists returns the content of a file. It is empty if the file does not exist.
-func readIfExists(path string) (string, error) {
-	raw, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
-	}
-	return string(raw), err
-}
-
 // updateAutoConf removes the parameters that pgvigil manages from postgresql.auto.conf, and values
 // with which no cluster works. ALTER SYSTEM may have written them there, and there they would
 // overrule postgresql.conf. An archive_command stays if the configuration has none. Otherwise WAL
@@ -188,7 +178,7 @@ func withoutManaged(c *config.Config, text string) string {
 
 // SetStandby makes PostgreSQL start as a standby in a data directory, whatever it was before.
 func SetStandby(c *config.Config, dir string) error {
-	if err := removeIfExists(filepath.Join(dir, "recovery.signal")); err != nil {
+	if err := RemoveIfExists(filepath.Join(dir, "recovery.signal")); err != nil {
 		return err
 	}
 	path := filepath.Join(dir, "standby.signal")
@@ -202,16 +192,8 @@ func SetStandby(c *config.Config, dir string) error {
 // ClearStandby makes PostgreSQL start without standby mode in a data directory. Single-user mode
 // needs that.
 func ClearStandby(dir string) error {
-	if err := removeIfExists(filepath.Join(dir, "recovery.signal")); err != nil {
+	if err := RemoveIfExists(filepath.Join(dir, "recovery.signal")); err != nil {
 		return err
 	}
-	return removeIfExists(filepath.Join(dir, "standby.signal"))
-}
-
-func removeIfExists(path string) error {
-	err := os.Remove(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
+	return RemoveIfExists(filepath.Join(dir, "standby.signal"))
 }

@@ -109,20 +109,24 @@ func (a Account) IsKeptFrom(path string) bool {
 		return errors.Is(unix.Access(path, unix.R_OK), unix.EACCES)
 	}
 	info, err := os.Stat(path)
-	if err != nil {
-		return false
+	return err == nil && !a.HasPermission(info, unix.R_OK)
+}
+
+// HasPermission reports whether the account has the permissions need on a file. need is one octal
+// digit, such as 1 for entering a directory.
+func (a Account) HasPermission(info os.FileInfo, need uint32) bool {
+	s, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return true
 	}
-	owner, ok := info.Sys().(*syscall.Stat_t)
-	readable := os.FileMode(0o004)
+	mode := uint32(info.Mode().Perm())
 	switch {
-	case !ok:
-		return false
-	case owner.Uid == a.UID:
-		readable = 0o400
-	case owner.Gid == a.GID || slices.Contains(a.Groups, owner.Gid):
-		readable = 0o040
+	case s.Uid == a.UID:
+		mode >>= 6
+	case s.Gid == a.GID || slices.Contains(a.Groups, s.Gid):
+		mode >>= 3
 	}
-	return info.Mode()&readable == 0
+	return mode&need == need
 }
 
 // TakeOwnership makes the account the owner of path. It does nothing if this process is not root.

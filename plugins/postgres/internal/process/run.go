@@ -10,7 +10,9 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -155,4 +157,22 @@ func (l *lineWriter) failureReason() string {
 		return l.lastReason
 	}
 	return l.lastLine
+}
+
+var progressLine = regexp.MustCompile(`^(\d+)/(\d+) kB `)
+
+// ProgressLines returns a function for Run that reports, in bytes, the progress that pg_basebackup
+// and pg_rewind print in lines such as "12345/23456 kB (52%), 0/1 tablespace".
+func ProgressLines(report func(done, total uint64)) func(line string) {
+	return func(line string) {
+		m := progressLine.FindStringSubmatch(line)
+		if m == nil {
+			return
+		}
+		done, errDone := strconv.ParseUint(m[1], 10, 50)
+		total, errTotal := strconv.ParseUint(m[2], 10, 50)
+		if errDone == nil && errTotal == nil {
+			report(done<<10, total<<10)
+		}
+	}
 }

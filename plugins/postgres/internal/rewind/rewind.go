@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -284,11 +283,7 @@ func (r *rewindJob) runPgRewind(call context.Context) error {
 		return err
 	}
 	r.report("rewinding", 0, 0, "")
-	line := func(s string) {
-		if done, total, ok := parseProgress(s); ok {
-			r.report("rewinding", done, total, "")
-		}
-	}
+	line := process.ProgressLines(func(done, total uint64) { r.report("rewinding", done, total, "") })
 	if err := r.rewindLimit().Run(ctx, r.rewindCommand("--progress"), line); err != nil {
 		return fmt.Errorf("%w: %w", ErrNeedsClone, err)
 	}
@@ -375,19 +370,4 @@ func classifyFailure(ctx context.Context, err error) error {
 		return fmt.Errorf("%w: %w", ErrTryLater, err)
 	}
 	return fmt.Errorf("%w: %w", ErrNeedsClone, err)
-}
-
-var progressLine = regexp.MustCompile(`^(\d+)/(\d+) kB `)
-
-func parseProgress(line string) (done, total uint64, ok bool) {
-	m := progressLine.FindStringSubmatch(strings.TrimSpace(line))
-	if m == nil {
-		return 0, 0, false
-	}
-	done, err := strconv.ParseUint(m[1], 10, 50)
-	if err != nil {
-		return 0, 0, false
-	}
-	total, err = strconv.ParseUint(m[2], 10, 50)
-	return done << 10, total << 10, err == nil
 }

@@ -5,8 +5,6 @@ package server
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -51,12 +49,8 @@ const detachedStartFile = "detached_start.json"
 // loadDetachedStart reads what an earlier process of the plugin knew about its last detached start.
 // It returns nil if that process knew nothing.
 func loadDetachedStart(c *config.Config) *detachedStart {
-	raw, err := os.ReadFile(filepath.Join(c.RunDir, detachedStartFile))
-	if err != nil {
-		return nil
-	}
 	b := &detachedStart{}
-	if json.Unmarshal(raw, b) != nil {
+	if found, _ := pgconf.ReadJSON(filepath.Join(c.RunDir, detachedStartFile), b); !found {
 		return nil
 	}
 	return b
@@ -152,11 +146,7 @@ func (s *Server) updateDetachedStart(c *config.Config, in pgconf.Intent) error {
 	} else {
 		s.detachedStart = nil
 	}
-	err := os.Remove(filepath.Join(c.RunDir, detachedStartFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
+	return pgconf.RemoveIfExists(filepath.Join(c.RunDir, detachedStartFile))
 }
 
 // findDetachedStart returns what is known about a server that was started detached and still is

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"syscall"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
@@ -53,30 +51,13 @@ func shareWithGroup(dir string, a process.Account, mode os.FileMode) error {
 	if mode&0o020 != 0 {
 		need = 3
 	}
-	if hasPermission(info, a, need) {
+	if a.HasPermission(info, need) {
 		return nil
 	}
 	if err := os.Chown(dir, -1, int(a.GID)); err != nil {
 		return err
 	}
 	return os.Chmod(dir, info.Mode().Perm()|mode)
-}
-
-// hasPermission reports whether the account has the permissions need on a file. need is one octal
-// digit, such as 1 for entering a directory.
-func hasPermission(info os.FileInfo, a process.Account, need uint32) bool {
-	s, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return true
-	}
-	mode := uint32(info.Mode().Perm())
-	switch {
-	case s.Uid == a.UID:
-		mode >>= 6
-	case s.Gid == a.GID || slices.Contains(a.Groups, s.Gid):
-		mode >>= 3
-	}
-	return mode&need == need
 }
 
 // checkPathAccess returns an error if the account cannot enter dir or a directory above it. A
@@ -87,7 +68,7 @@ func checkPathAccess(dir string, a process.Account) error {
 		if err != nil {
 			continue
 		}
-		if !hasPermission(info, a, 1) {
+		if !a.HasPermission(info, 1) {
 			return fmt.Errorf("%s cannot be entered by user %s", dir, a.Name)
 		}
 	}

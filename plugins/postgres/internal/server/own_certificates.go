@@ -4,10 +4,7 @@ package server
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
@@ -90,13 +87,7 @@ func dataState(c *config.Config) (present, complete bool) {
 
 func loadCertificates(c *config.Config) (saved savedCertificates, err error) {
 	path := c.StatePath(certificatesFile)
-	raw, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return saved, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(raw, &saved)
-	}
+	_, err = pgconf.ReadJSON(path, &saved)
 	if err == nil && saved.Version > certificatesVersion {
 		err = fmt.Errorf("version %d, which only a newer pgvigil can read", saved.Version)
 	}
@@ -111,10 +102,7 @@ func loadCertificates(c *config.Config) (saved savedCertificates, err error) {
 func (saved savedCertificates) store(c *config.Config) error {
 	path := c.StatePath(certificatesFile)
 	if saved.Settings == nil {
-		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return nil
+		return pgconf.RemoveIfExists(path)
 	}
 	saved.Version = certificatesVersion
 	raw, err := json.Marshal(saved)

@@ -69,7 +69,7 @@ SELECT count(*) > 0 FROM pg_hba_file_rules WHERE user_name = '{`+config.OwnRole+
 	if err != nil {
 		return false, err
 	}
-	role, guarded, renames := sets[3], sets[4][0][0] == "t", firstColumn(sets[5])
+	role, guarded, renames := sets[3], sets[4][0][0] == "t", sets[5].FirstColumn()
 	fit := len(role) > 0 && role[0][0] == "t"
 	var sql []string
 	if guarded && !fit {

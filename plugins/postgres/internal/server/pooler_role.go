@@ -103,7 +103,7 @@ func runRepairs(ctx context.Context, conn *session.Conn, queries []string) (done
 		if err != nil {
 			return nil, err
 		}
-		for _, statement := range firstColumn(sets[0]) {
+		for _, statement := range sets[0].FirstColumn() {
 			if _, err := conn.Query(ctx, statement); err != nil {
 				return nil, err
 			}

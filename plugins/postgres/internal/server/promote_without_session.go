@@ -51,7 +51,7 @@ func (s *Server) stopToDetach(ctx context.Context, c *config.Config, why error) 
 		return why // the server may be a primary
 	}
 	s.log.Warn("running standby could not be detached, and pgvigil stops postgresql", "reason", why)
-	if err := launch.Stop(ctx, c, 0, nil, func(string) {}); err != nil {
+	if err := (launch.Shutdown{}).Stop(ctx, c, func(string) {}); err != nil {
 		return errors.Join(why, err)
 	}
 	return s.detachStopped(c)

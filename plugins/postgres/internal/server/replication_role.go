@@ -112,14 +112,14 @@ func (i *instance) repairReplicationRole(ctx context.Context) (done []string, er
 	if err != nil {
 		return nil, err
 	}
-	renames := firstColumn(sets[len(sets)-1])
+	renames := sets[len(sets)-1].FirstColumn()
 	missing := strings.NewReplacer("$role", session.QuoteLiteral(role.Username), "$functions",
 		session.RewindFunctionsSQL(), "$temporary", session.MayCreateTemporaryTableSQL("r.oid")).
 		Replace(missingRightsSQL)
 	if sets, err = i.conn.Query(ctx, strings.Join(append(renames, missing), "; ")); err != nil {
 		return nil, err
 	}
-	lacks, passwords := firstColumn(sets[len(sets)-2]), sets[len(sets)-1]
+	lacks, passwords := sets[len(sets)-2].FirstColumn(), sets[len(sets)-1]
 	has := map[string]bool{i.c.Superuser.Username: true, i.c.Rewind.Username: true}
 	delete(has, role.Username)
 	if len(passwords) > 0 {

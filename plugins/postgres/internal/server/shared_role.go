@@ -22,12 +22,3 @@ func renameSharedRoleSQL(role, attribute string) string {
   EXISTS (SELECT FROM pg_auth_members WHERE roleid = r.oid) OR
   EXISTS (SELECT FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = r.oid AND deptype = 'o'))`)
 }
-
-// firstColumn returns the first cell of each row.
-func firstColumn(rows session.Rows) []string {
-	var out []string
-	for _, row := range rows {
-		out = append(out, row[0])
-	}
-	return out
-}

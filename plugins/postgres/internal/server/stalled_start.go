@@ -91,7 +91,7 @@ func (s *Server) endStalledStart(ctx context.Context, c *config.Config, err erro
 		message += ". PostgreSQL says: " + said
 	}
 	s.setTrouble(message, logStart)
-	if err := launch.Stop(ctx, c, time.Second, nil, func(phase string) { p.setPhase(phase, "") }); err != nil {
+	if err := (launch.Shutdown{Patience: time.Second}).Stop(ctx, c, func(phase string) { p.setPhase(phase, "") }); err != nil {
 		return fmt.Errorf("%s: %w", message, err)
 	}
 	return status.Error(stalled.code, message)

@@ -5,7 +5,6 @@ package server
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -78,7 +77,7 @@ func removeReservations(c *config.Config, current uint32) error {
 		if err != nil || string(raw) != reservation {
 			continue
 		}
-		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := pgconf.RemoveIfExists(path); err != nil {
 			return fmt.Errorf("reservation of a timeline: %w", err)
 		}
 	}

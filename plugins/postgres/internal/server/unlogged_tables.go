@@ -41,7 +41,7 @@ func (i *instance) findUnloggedTables(ctx context.Context, databases session.Row
 	return out
 }
 
-func (i *instance) readUnloggedTables(ctx context.Context, database string) (tables []string, err error) {
+func (i *instance) readUnloggedTables(ctx context.Context, database string) ([]string, error) {
 	conn, err := session.ConnectDatabase(ctx, i.c, i.server.Address, database)
 	if err != nil {
 		return nil, err
@@ -51,10 +51,7 @@ func (i *instance) readUnloggedTables(ctx context.Context, database string) (tab
 	if err != nil {
 		return nil, err
 	}
-	for _, row := range sets[0] {
-		tables = append(tables, row[0])
-	}
-	return tables, nil
+	return sets[0].FirstColumn(), nil
 }
 
 func joinSome(names []string) string {

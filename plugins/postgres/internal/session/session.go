@@ -30,6 +30,14 @@ type Conn struct {
 // Rows are the rows of one result. NULL becomes the empty string.
 type Rows [][]string
 
+// FirstColumn returns the first cell of each row.
+func (r Rows) FirstColumn() (cells []string) {
+	for _, row := range r {
+		cells = append(cells, row[0])
+	}
+	return cells
+}
+
 // Address is where a running server listens for connections from its own host. The configuration
 // may already have other values, which come into force with the next start.
 type Address struct {
