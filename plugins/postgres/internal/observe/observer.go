@@ -4,6 +4,9 @@ package observe
 
 import (
 	"context"
+	"iter"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -89,7 +92,8 @@ type Observer struct {
 	lookOftenCount int
 	workDoneAt     int64 // the end of the last call whose result no published state shows yet, on CLOCK_BOOTTIME; 0 if there is none
 
-	recheck bool
+	recheck  bool
+	warnings map[string]string // by topic
 
 	// server and the fields below it are used by Run only.
 	server   serverState
@@ -119,12 +123,17 @@ type Snapshot struct {
 	LastRecordEnd wal.LSN
 }
 
+// IsRunning reports whether there is a state, and whether its status is RUNNING.
+func (s *Snapshot) IsRunning() bool {
+	return s != nil && s.State.GetStatus() == pluginv1.Status_STATUS_RUNNING
+}
+
 // New allocates an Observer.
 func New(source Source) *Observer {
 	return &Observer{
 		source: source, wake: make(chan struct{}, 1), intervals: map[int]time.Duration{},
 		changed: make(chan struct{}), worker: queryWorker{replies: make(chan reply, 1)},
-		work: workWatch{changed: make(chan struct{}, 1)},
+		work: workWatch{changed: make(chan struct{}, 1)}, warnings: map[string]string{},
 	}
 }
 
@@ -133,6 +142,27 @@ func (o *Observer) Wake() {
 	select {
 	case o.wake <- struct{}{}:
 	default:
+	}
+}
+
+// SetWarning sets the warning that operators see about a topic. An empty text removes the warning.
+func (o *Observer) SetWarning(topic, text string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.warnings[topic] != text {
+		o.warnings[topic] = text
+		o.Wake()
+	}
+}
+
+// addWarnings adds the warnings to a state, in the order of their topics.
+func (o *Observer) addWarnings(state *pluginv1.ObserveResponse) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, topic := range slices.Sorted(maps.Keys(o.warnings)) {
+		if text := o.warnings[topic]; text != "" {
+			state.Warnings = append(state.Warnings, text)
+		}
 	}
 }
 
@@ -200,6 +230,20 @@ func (o *Observer) LastSnapshot() (*Snapshot, <-chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.last, o.changed
+}
+
+// Snapshots yields what LastSnapshot returns, at once and whenever there is a newer state, until
+// ctx ends.
+func (o *Observer) Snapshots(ctx context.Context) iter.Seq[*Snapshot] {
+	return func(yield func(*Snapshot) bool) {
+		for last, changed := o.LastSnapshot(); yield(last); last, changed = o.LastSnapshot() {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
 }
 
 // Refresh returns a state that the observer began to collect after the call.

@@ -54,6 +54,7 @@ func (o *Observer) publishStatus(out *pluginv1.ObserveResponse, began moment) {
 		o.server.status, o.server.statusSince = out.GetStatus(), time.Now()
 	}
 	o.source.AddFindings(out)
+	o.addWarnings(out)
 	o.publish(out, began)
 }
 

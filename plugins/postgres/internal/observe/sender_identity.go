@@ -3,6 +3,7 @@
 package observe
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -32,8 +33,16 @@ type Replication struct {
 	namesakeLSN wal.LSN
 }
 
-// LastReplication returns what the running server answered last, or nil.
-func (o *Observer) LastReplication() *Replication { return o.senders.latest.Load() }
+// AfterEachAnswer calls f whenever a running server has answered the observer, until ctx ends.
+func (o *Observer) AfterEachAnswer(ctx context.Context, f func(*pluginv1.ObserveResponse, *Replication)) {
+	var seen *Replication
+	for last := range o.Snapshots(ctx) {
+		if r := o.senders.latest.Load(); last.IsRunning() && r != nil && r != seen {
+			seen = r
+			f(last.State, r)
+		}
+	}
+}
 
 // identifySenders finds out whom the walsenders of an answer serve.
 func (o *Observer) identifySenders(a *answer, in pgconf.Intent) *Replication {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/initdb"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
@@ -20,18 +21,18 @@ import (
 // adoptServer prepares a server that somebody else started, before its files are changed for the
 // first time. It finds out which files the server reads, keeps the settings in them, and creates
 // the roles that are missing.
-func (s *Server) adoptServer(ctx context.Context, i *instance) error {
-	if l, ok := launch.RunningLauncher(i.c.DaemonRunDir); ok && l.Postmaster() == i.server.Process() {
+func (s *Server) adoptServer(ctx context.Context, i *instance.Session) error {
+	if l, ok := launch.RunningLauncher(i.Config.DaemonRunDir); ok && l.Postmaster() == i.Server.Process() {
 		return nil
 	}
-	row, err := i.conn.QueryRow(ctx, `SELECT current_setting('config_file'), current_setting('hba_file'),
+	row, err := i.QueryRow(ctx, `SELECT current_setting('config_file'), current_setting('hba_file'),
  current_setting('ident_file'), pg_is_in_recovery()`)
 	if err != nil {
 		return err
 	}
-	elsewhere := !sameFile(row[0], filepath.Join(i.c.DataDir, "postgresql.conf"))
-	if elsewhere || !pgconf.HasPgvigilConfig(i.c) {
-		if err := i.keepFoundSettings(ctx, row[1], row[2]); err != nil {
+	elsewhere := !sameFile(row[0], filepath.Join(i.Config.DataDir, "postgresql.conf"))
+	if elsewhere || !pgconf.HasPgvigilConfig(i.Config) {
+		if err := keepFoundSettings(ctx, i, row[1], row[2]); err != nil {
 			return err
 		}
 		if err := s.recheckSite(ctx); err != nil {
@@ -39,14 +40,14 @@ func (s *Server) adoptServer(ctx context.Context, i *instance) error {
 		}
 	}
 	if (observerSource{s}).Intent().ConfigElsewhere != elsewhere {
-		if _, err := s.changeIntent(i.c, func(in *pgconf.Intent) { in.ConfigElsewhere = elsewhere }); err != nil {
+		if _, err := s.changeIntent(i.Config, func(in *pgconf.Intent) { in.ConfigElsewhere = elsewhere }); err != nil {
 			return err
 		}
 	}
-	fresh := s.noteAdopted(i.server.PID)
+	fresh := s.noteAdopted(i.Server.PID)
 	if fresh {
 		s.log.Warn("postgresql adopted without a launcher: "+
-			"there is no deadman until the next start", "pid", i.server.PID, "config_file", row[0], "unit", process.SystemdUnit(i.server.PID))
+			"there is no deadman until the next start", "pid", i.Server.PID, "config_file", row[0], "unit", process.SystemdUnit(i.Server.PID))
 	}
 	if row[3] == "t" {
 		return nil
@@ -75,18 +76,18 @@ func sameFile(a, b string) bool {
 
 // keepFoundSettings keeps the settings of the server's files and of its command line, and its
 // pg_hba.conf and pg_ident.conf. Settings that a cluster cannot work with are left out.
-func (i *instance) keepFoundSettings(ctx context.Context, hbaFile, identFile string) error {
-	found, err := i.foundSettings(ctx)
+func keepFoundSettings(ctx context.Context, i *instance.Session, hbaFile, identFile string) error {
+	found, err := foundSettings(ctx, i)
 	if err != nil {
 		return err
 	}
-	return pgconf.AdoptSettings(i.c, found, hbaFile, identFile)
+	return pgconf.AdoptSettings(i.Config, found, hbaFile, identFile)
 }
 
 // foundSettings returns the settings of the server's files and of its command line, without those
 // that a cluster cannot work with.
-func (i *instance) foundSettings(ctx context.Context) (found []pgconf.Setting, err error) {
-	sets, err := i.conn.Query(ctx, `SELECT name, setting FROM pg_file_settings
+func foundSettings(ctx context.Context, i *instance.Session) (found []pgconf.Setting, err error) {
+	sets, err := i.Query(ctx, `SELECT name, setting FROM pg_file_settings
  WHERE error IS NULL AND sourcefile NOT LIKE '%/postgresql.auto.conf' ORDER BY seqno;
 SELECT name, current_setting(name) FROM pg_settings WHERE source = 'command line'`)
 	if err != nil {
@@ -103,14 +104,14 @@ SELECT name, current_setting(name) FROM pg_settings WHERE source = 'command line
 // createMissingRoles creates missing roles and passwords. It does not change what a role already
 // has. If tell is true, it logs where a role differs from the configuration. The transaction does
 // not wait for standbys, because they may need these roles to stream.
-func (s *Server) createMissingRoles(ctx context.Context, i *instance, tell bool) error {
+func (s *Server) createMissingRoles(ctx context.Context, i *instance.Session, tell bool) error {
 	accounts := map[string]config.Account{}
 	var names []string
-	for _, a := range []config.Account{i.c.Rewind, i.c.Replication, i.c.Superuser} {
+	for _, a := range []config.Account{i.Config.Rewind, i.Config.Replication, i.Config.Superuser} {
 		accounts[a.Username] = a
 		names = append(names, session.QuoteLiteral(a.Username))
 	}
-	sets, err := i.conn.Query(ctx, `SELECT rolname, coalesce(rolpassword, ''), rolcanlogin, rolreplication
+	sets, err := i.Query(ctx, `SELECT rolname, coalesce(rolpassword, ''), rolcanlogin, rolreplication
  FROM pg_authid WHERE rolname IN (`+strings.Join(names, ", ")+")")
 	if err != nil {
 		return err
@@ -123,20 +124,20 @@ func (s *Server) createMissingRoles(ctx context.Context, i *instance, tell bool)
 			s.log.Warn("password of a role differs from the configuration: other members cannot log in",
 				"role", a.Username)
 		}
-		if tell && (row[2] != "t" || a.Username == i.c.Replication.Username && row[3] != "t") {
+		if tell && (row[2] != "t" || a.Username == i.Config.Replication.Username && row[3] != "t") {
 			s.log.Warn("role lacks LOGIN or REPLICATION: other members cannot log in", "role", a.Username)
 		}
 	}
-	if _, there := has[i.c.Superuser.Username]; !there {
+	if _, there := has[i.Config.Superuser.Username]; !there {
 		// This session did not need the role, so the operator has removed the role. Do not create
 		// it again.
-		has[i.c.Superuser.Username] = true
+		has[i.Config.Superuser.Username] = true
 	}
-	sql, err := initdb.RoleStatements(i.c, has)
+	sql, err := initdb.RoleStatements(i.Config, has)
 	if err != nil || len(sql) == 0 {
 		return err
 	}
-	_, err = i.conn.Query(ctx, "BEGIN; SET LOCAL synchronous_commit = local; SET LOCAL log_statement = none; "+
+	_, err = i.Query(ctx, "BEGIN; SET LOCAL synchronous_commit = local; SET LOCAL log_statement = none; "+
 		"SET LOCAL log_min_duration_statement = -1; "+strings.Join(sql, "; ")+"; COMMIT")
 	if err != nil {
 		return fmt.Errorf("roles: %w", err)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -24,15 +24,7 @@ func (s *Server) Apply(ctx context.Context, req *pluginv1.ApplyRequest) (*plugin
 	if strings.ContainsAny(req.GetSynchronousStandbyNames(), "\x00\n\r") {
 		return nil, invalidErrorf("synchronous_standby_names must be one line")
 	}
-	c := s.currentConfig()
-	_, running, err := datadir.FindPostmaster(c.DataDir)
-	if err != nil {
-		return nil, toStatus(err)
-	}
-	if !running {
-		return nil, refusedErrorf("PostgreSQL is not running")
-	}
-	i, err := s.connect(ctx, c)
+	i, err := s.spare.Connect(ctx, s.currentConfig())
 	if err != nil {
 		return nil, toStatus(err)
 	}
@@ -68,25 +60,25 @@ type desiredState struct {
 }
 
 // applyState brings files, settings and slots to the desired state.
-func (s *Server) applyState(ctx context.Context, i *instance, a desiredState) error {
+func (s *Server) applyState(ctx context.Context, i *instance.Session, a desiredState) error {
 	if err := s.adoptServer(ctx, i); err != nil {
 		return err
 	}
-	now, err := i.readSettings(ctx)
+	now, err := i.ReadSettings(ctx)
 	if err != nil {
 		return err
 	}
 	if a.blockCommits, err = s.mustBlockCommits(ctx, i, now, a.blockCommits); err != nil {
 		return err
 	}
-	a.holdsConsumers = now.supportsFailoverSlots
+	a.holdsConsumers = now.SupportsFailoverSlots
 	if a.holdsConsumers != (observerSource{s}).Intent().HoldsConsumers {
 		s.forgetSyncProof() // the proof includes synchronized_standby_slots
 	}
 	wanted := pgconf.Intent{SyncNames: a.syncNames, CommitsBlocked: a.blockCommits}
-	change := s.beginSyncChange(i.server, now.syncNames, wanted.SyncNamesNow())
+	change := s.beginSyncChange(i.Server, now.SyncNames, wanted.SyncNamesNow())
 	slots := slotNames(a.members)
-	if err := s.writeDesiredState(i.c, a, slots); err != nil {
+	if err := s.writeDesiredState(i.Config, a, slots); err != nil {
 		return err
 	}
 	if err := s.reloadSyncNames(ctx, i, change, a.proveSync); err != nil {
@@ -112,11 +104,11 @@ func (s *Server) writeDesiredState(c *config.Config, a desiredState, slots []str
 
 // reloadSyncNames reloads PostgreSQL after a change of its files. With prove, it also ensures that
 // the new synchronous_standby_names is proven to be in force, and that the proof has a barrier.
-func (s *Server) reloadSyncNames(ctx context.Context, i *instance, change syncChange, prove bool) error {
+func (s *Server) reloadSyncNames(ctx context.Context, i *instance.Session, change syncChange, prove bool) error {
 	if prove && !change.isProven {
 		return s.proveSyncNames(ctx, i, change)
 	}
-	if err := i.reloadIfNeeded(ctx, observerSource{s}.Intent()); err != nil {
+	if err := i.ReloadIfNeeded(ctx, observerSource{s}.Intent()); err != nil {
 		return err
 	}
 	if prove && change.before.barrier == 0 {
@@ -150,8 +142,8 @@ func mergeNames(a, b []string) []string {
 // updateSlots creates the wanted slots, and drops other slots of pgvigil. A slot that is still in
 // use remains, and a later call drops it. A slot that has lost its WAL is dropped and created
 // again. If a slot cannot be created, the others are created nevertheless.
-func (s *Server) updateSlots(ctx context.Context, i *instance, wanted []string) error {
-	sets, err := i.conn.Query(
+func (s *Server) updateSlots(ctx context.Context, i *instance.Session, wanted []string) error {
+	sets, err := i.Query(
 		ctx,
 		"SELECT slot_name, active, coalesce(wal_status, '') FROM pg_replication_slots WHERE slot_type = "+
 			"'physical' AND NOT temporary",
@@ -167,7 +159,7 @@ func (s *Server) updateSlots(ctx context.Context, i *instance, wanted []string) 
 		drop := slices.Contains(owned, name) && !active && (lost || !slices.Contains(wanted, name))
 		if drop || name == pgconf.ArchiveSlot && len(wanted) == 0 { // a dismantled cluster keeps no slot
 			have[name] = false
-			if _, err := i.conn.Query(ctx, "SELECT pg_drop_replication_slot("+session.QuoteLiteral(name)+")"); err != nil {
+			if _, err := i.Query(ctx, "SELECT pg_drop_replication_slot("+session.QuoteLiteral(name)+")"); err != nil {
 				return err
 			}
 		}
@@ -177,7 +169,7 @@ func (s *Server) updateSlots(ctx context.Context, i *instance, wanted []string) 
 		if have[name] {
 			continue
 		}
-		if _, err := i.conn.Query(ctx, "SELECT pg_create_physical_replication_slot("+session.QuoteLiteral(name)+", true)"); err != nil {
+		if _, err := i.Query(ctx, "SELECT pg_create_physical_replication_slot("+session.QuoteLiteral(name)+", true)"); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("replication slot %s: %w", name, err))
 		}
 	}
@@ -185,7 +177,7 @@ func (s *Server) updateSlots(ctx context.Context, i *instance, wanted []string) 
 }
 
 // forgetDroppedSlots removes slots that no longer exist from the intent.
-func (s *Server) forgetDroppedSlots(i *instance, wanted []string, have map[string]bool) error {
+func (s *Server) forgetDroppedSlots(i *instance.Session, wanted []string, have map[string]bool) error {
 	in := observerSource{s}.Intent()
 	keep := slices.DeleteFunc(
 		slices.Clone(in.Slots),
@@ -194,6 +186,6 @@ func (s *Server) forgetDroppedSlots(i *instance, wanted []string, have map[strin
 	if len(keep) == len(in.Slots) {
 		return nil
 	}
-	_, err := s.changeIntent(i.c, func(in *pgconf.Intent) { in.Slots = keep })
+	_, err := s.changeIntent(i.Config, func(in *pgconf.Intent) { in.Slots = keep })
 	return err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/archive"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 )
 
 // interruptedArchiving is the warning about a primary that does not go on with the archive.
@@ -20,8 +21,8 @@ type archiveMode struct {
 	always bool
 }
 
-func (i *instance) readArchiveMode(ctx context.Context) (archiveMode, error) {
-	row, err := i.conn.QueryRow(ctx,
+func readArchiveMode(ctx context.Context, i *instance.Session) (archiveMode, error) {
+	row, err := i.QueryRow(ctx,
 		"SELECT setting = 'off' AND NOT pending_restart, setting = 'always' FROM pg_settings WHERE name = 'archive_mode'")
 	if err != nil {
 		return archiveMode{}, err

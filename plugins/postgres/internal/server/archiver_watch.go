@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/archive"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 )
@@ -62,8 +63,8 @@ const archiverSQL = `SELECT current_setting('archive_mode') <> 'off', archived_c
  pg_current_wal_lsn()
 FROM pg_stat_get_archiver()`
 
-func (i *instance) readArchiverState(ctx context.Context) (archiverState, error) {
-	row, err := i.conn.QueryRow(ctx, archiverSQL)
+func readArchiverState(ctx context.Context, i *instance.Session) (archiverState, error) {
+	row, err := i.QueryRow(ctx, archiverSQL)
 	if err != nil {
 		return archiverState{}, err
 	}
@@ -83,7 +84,7 @@ func (w *archiverWatch) runRound(ctx context.Context, s *Server) (time.Duration,
 		return inheritedInterval, nil // the promotion is not finished
 	}
 	var now *archiverState
-	err := s.withSession(ctx, func(ctx context.Context, i *instance) (err error) {
+	err := s.spare.Use(ctx, s.currentConfig(), func(ctx context.Context, i *instance.Session) (err error) {
 		now, err = w.noteProgress(ctx, s, i)
 		return err
 	})
@@ -91,17 +92,17 @@ func (w *archiverWatch) runRound(ctx context.Context, s *Server) (time.Duration,
 	case now == nil:
 		return keepWALInterval, err
 	case w.interrupted:
-		s.setWarning(archiverTopic, interruptedArchiving)
+		s.observer.SetWarning(archiverTopic, interruptedArchiving)
 		return gapInterval, err
 	case !now.enabled && err == nil:
-		s.setWarning(archiverTopic, "")
+		s.observer.SetWarning(archiverTopic, "")
 		return time.Hour, nil // archive_mode changes only with a restart
 	case !now.enabled:
 		return keepWALInterval, err
 	}
 	w.queue.Lookup = archive.LookupByRestoreCommand(s.currentConfig())
 	state, stepErr := w.queue.Step(ctx, now.Statistics, time.Now())
-	s.setWarning(archiverTopic, w.describeTrouble(*now, state))
+	s.observer.SetWarning(archiverTopic, w.describeTrouble(*now, state))
 	err = errors.Join(err, stepErr, w.prompt(ctx, s, *now, state), w.reportGap(ctx, s))
 	if state.Inherited > 0 && err == nil {
 		return inheritedInterval, nil
@@ -111,13 +112,13 @@ func (w *archiverWatch) runRound(ctx context.Context, s *Server) (time.Duration,
 
 // noteProgress stores how far this primary has archived, and moves the slot there. The slot keeps
 // the WAL that waits for the archive when this member becomes a standby.
-func (w *archiverWatch) noteProgress(ctx context.Context, s *Server, i *instance) (*archiverState, error) {
-	now, err := i.readArchiverState(ctx)
+func (w *archiverWatch) noteProgress(ctx context.Context, s *Server, i *instance.Session) (*archiverState, error) {
+	now, err := readArchiverState(ctx, i)
 	if err != nil {
 		return nil, err
 	}
 	if w.queue == nil {
-		d, _, err := walDirectory(ctx, i.c)
+		d, _, err := walDirectory(ctx, i.Config)
 		if err != nil {
 			return nil, err
 		}
@@ -127,18 +128,18 @@ func (w *archiverWatch) noteProgress(ctx context.Context, s *Server, i *instance
 		d.History, _ = wal.ReadHistory(d.Path, d.Timeline) // without it, no restore can use earlier timelines
 		w.queue = &archive.Queue{Dir: d, Log: s.log}
 	}
-	progress, err := archive.AskProgress(ctx, i.conn, w.queue.Dir)
+	progress, err := archive.AskProgress(ctx, i.Conn, w.queue.Dir)
 	if err != nil {
 		return &now, err
 	}
 	var mode archiveMode
 	if !now.enabled {
-		if mode, err = i.readArchiveMode(ctx); err != nil {
+		if mode, err = readArchiveMode(ctx, i); err != nil {
 			return &now, err
 		}
 	}
 	progress.Own = true
-	if progress, w.interrupted, err = storeProgress(i.c, progress, mode); err != nil {
+	if progress, w.interrupted, err = storeProgress(i.Config, progress, mode); err != nil {
 		return &now, err
 	}
 	return &now, s.keepUnarchived(ctx, i, progress, w.queue.Dir)
@@ -154,12 +155,12 @@ func (w *archiverWatch) prompt(ctx context.Context, s *Server, now archiverState
 	if !state.Changed && !state.NeedsNewFile && !switchFirst {
 		return nil
 	}
-	return s.withSession(ctx, func(ctx context.Context, i *instance) error {
+	return s.spare.Use(ctx, s.currentConfig(), func(ctx context.Context, i *instance.Session) error {
 		if !state.NeedsNewFile && !switchFirst {
-			return wakeArchiver(i.server.PID)
+			return wakeArchiver(i.Server.PID)
 		}
 		// pg_switch_wal does nothing if the segment is empty.
-		_, err := i.conn.Query(ctx, "SELECT pg_create_restore_point('pgvigil'); SELECT pg_switch_wal()")
+		_, err := i.Query(ctx, "SELECT pg_create_restore_point('pgvigil'); SELECT pg_switch_wal()")
 		return err
 	})
 }
@@ -205,11 +206,11 @@ func (w *archiverWatch) reportGap(ctx context.Context, s *Server) error {
 	}
 	first, last, err := w.queue.Gap(ctx, time.Now())
 	if first == "" {
-		s.setWarning(archiveGapTopic, "")
+		s.observer.SetWarning(archiveGapTopic, "")
 		return err
 	}
 	w.gapChecked = time.Now()
-	s.setWarning(archiveGapTopic, fmt.Sprintf(
+	s.observer.SetWarning(archiveGapTopic, fmt.Sprintf(
 		"the WAL archive may have a gap from %s to %s that this member cannot close; make a new base backup", first, last))
 	return err
 }

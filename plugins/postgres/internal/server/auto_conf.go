@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 )
 
@@ -61,7 +62,7 @@ func (s *Server) checkAutoConf(ctx context.Context, c *config.Config) error {
 	if err := s.noteAutoRefusals(c, why); err != nil {
 		return err
 	}
-	return reloadServer(c)
+	return instance.Reload(c)
 }
 
 // noteAutoRefusals notes lines removed from postgresql.auto.conf among the refused lines.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -20,16 +21,10 @@ const logInterval = 30 * time.Second
 func (s *Server) runBackgroundTasks(ctx context.Context) {
 	s.wait.Go(func() { s.keepWAL(ctx) })
 	tasks := backgroundTasks{logChecked: time.Now()}
-	for {
-		last, changed := s.observer.LastSnapshot()
-		if last != nil && last.State.GetStatus() == pluginv1.Status_STATUS_RUNNING {
+	for last := range s.observer.Snapshots(ctx) {
+		if last.IsRunning() {
 			tasks.runDueTasks(ctx, s, last.State)
 			tasks.slot.checkIfCutOff(ctx, s, last)
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
 		}
 	}
 }
@@ -110,7 +105,7 @@ func (s *Server) keepDetached() {
 	changed, err := s.changeIntent(c, func(*pgconf.Intent) {})
 	if err == nil && changed {
 		s.log.Warn("somebody set primary_conninfo of a detached standby, and pgvigil removes the setting")
-		err = reloadServer(c)
+		err = instance.Reload(c)
 	}
 	if err != nil {
 		s.log.Warn("standby could not be kept detached", "error", err)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/procfs"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -14,14 +15,14 @@ import (
 // prepareToOpen gives a standby what it needs before it may be promoted. If the standby may have
 // received only the beginning of a record, commits are blocked when it opens: see
 // pgconf.BlockingSyncNames.
-func (s *Server) prepareToOpen(ctx context.Context, i *instance, req *pluginv1.PromoteRequest) error {
+func (s *Server) prepareToOpen(ctx context.Context, i *instance.Session, req *pluginv1.PromoteRequest) error {
 	if err := s.applyBeforeOpening(ctx, i, req, false); err != nil {
 		return err
 	}
 	if err := s.confirmByReplay(ctx, i, req); err != nil {
 		return err
 	}
-	whole, err := i.waitForRest(ctx)
+	whole, err := waitForRest(ctx, i)
 	if err != nil || whole || req.GetSynchronousStandbyNames() == "" {
 		return err
 	}
@@ -34,13 +35,13 @@ func (s *Server) prepareToOpen(ctx context.Context, i *instance, req *pluginv1.P
 // Blocked commits of a standby stay blocked. An earlier promotion may be under way although its
 // call has ended, and the standby may open at any moment. On a primary, this function first ends
 // the walsenders that are the reason for the block.
-func (s *Server) mustBlockCommits(ctx context.Context, i *instance, now sessionSettings, requested bool) (bool, error) {
+func (s *Server) mustBlockCommits(ctx context.Context, i *instance.Session, now instance.Settings, requested bool) (bool, error) {
 	blocked := observerSource{s}.Intent().CommitsBlocked
-	if now.recovering {
+	if now.Recovering {
 		return blocked || requested, nil
 	}
 	if blocked {
-		return false, i.endAllWalsenders(ctx)
+		return false, endAllWalsenders(ctx, i)
 	}
 	return false, nil
 }
@@ -53,36 +54,31 @@ const restPatience = 300 * time.Millisecond
 // waitForRest waits until a standby that was cut off is at rest, and completes its WAL. whole is
 // true if the standby certainly has nothing after its last complete record. It is false if the
 // standby takes too long.
-func (i *instance) waitForRest(ctx context.Context) (whole bool, err error) {
-	v, err := i.readSettings(ctx)
+func waitForRest(ctx context.Context, i *instance.Session) (whole bool, err error) {
+	v, err := i.ReadSettings(ctx)
 	if err != nil {
 		return false, err
 	}
 	var look replayState
 	impatient := time.Now().Add(restPatience)
-	err = pollUntilDone(ctx, time.Millisecond, func() (bool, error) {
-		look, err = i.readReplayState(ctx, v.startupPID)
+	err = instance.Poll(ctx, time.Millisecond, func() (bool, error) {
+		look, err = readReplayState(ctx, i, v.StartupPID)
 		return look.atRest || time.Now().After(impatient), err
 	})
 	if err != nil || !look.atRest {
 		return false, err
 	}
-	return look.end == look.replayed, i.completeSegment(ctx, look)
+	return look.end == look.replayed, completeSegment(ctx, i, look)
 }
 
 // endAllWalsenders ends all walsenders of a primary that was promoted while commits were blocked.
 // So no walsender counts a fragment as new WAL. Walsenders that start later begin on the new
-// timeline.
-func (i *instance) endAllWalsenders(ctx context.Context) error {
-	senders, err := i.queryPIDs(ctx, "SELECT pid FROM pg_stat_get_wal_senders()")
+// timeline. The function returns when the old ones are gone.
+func endAllWalsenders(ctx context.Context, i *instance.Session) error {
+	pids, err := i.QueryPIDs(ctx, "SELECT pid FROM pg_stat_get_wal_senders()")
 	if err != nil {
 		return err
 	}
-	return i.endWalsenders(ctx, senders)
-}
-
-// endWalsenders terminates walsenders, and waits until they are gone.
-func (i *instance) endWalsenders(ctx context.Context, pids []int) error {
 	var senders []procfs.Process
 	for _, pid := range pids {
 		if p, err := procfs.FindProcess(pid); err == nil {
@@ -92,10 +88,10 @@ func (i *instance) endWalsenders(ctx context.Context, pids []int) error {
 	if len(senders) == 0 {
 		return nil
 	}
-	if _, err := i.conn.Query(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_get_wal_senders() WHERE pid = ANY ('{"+joinPIDs(pids)+"}')"); err != nil {
+	if err := i.TerminateWalsenders(ctx, pids); err != nil {
 		return err
 	}
-	return pollUntilDone(ctx, time.Millisecond, func() (bool, error) {
+	return instance.Poll(ctx, time.Millisecond, func() (bool, error) {
 		return !slices.ContainsFunc(senders, procfs.Process.Alive), nil
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 )
 
 // certificateWatch makes PostgreSQL read its certificates again when their files change. So nobody
@@ -23,7 +24,7 @@ func (w *certificateWatch) reloadIfChanged(s *Server) {
 	if version == w.loadedVersion {
 		return
 	}
-	if err := reloadServer(c); err != nil {
+	if err := instance.Reload(c); err != nil {
 		s.log.Warn("postgresql could not reload its certificates", "error", err)
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -30,12 +31,12 @@ const checkpointPatience = time.Minute
 // checkpointWithProgress runs a checkpoint, and counts what the checkpointer does as progress. The
 // work of sessions does not count, because it continues while the checkpointer hangs.
 func (s *Server) checkpointWithProgress(ctx context.Context) error {
-	i, err := openSession(ctx, s.currentConfig())
+	i, err := instance.Open(ctx, s.currentConfig())
 	if err != nil {
 		return err
 	}
 	defer i.Close()
-	row, err := i.conn.QueryRow(ctx, "SELECT max(pid) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer'")
+	row, err := i.QueryRow(ctx, "SELECT max(pid) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer'")
 	if err != nil {
 		return err
 	}
@@ -49,7 +50,7 @@ func (s *Server) checkpointWithProgress(ctx context.Context) error {
 		return a.Advanced || a.Computed
 	})
 	defer cancel()
-	if _, err = i.conn.Query(ctx, "CHECKPOINT"); err != nil && ctx.Err() != nil {
+	if _, err = i.Query(ctx, "CHECKPOINT"); err != nil && ctx.Err() != nil {
 		return fmt.Errorf("checkpoint: %w", context.Cause(ctx))
 	}
 	return err

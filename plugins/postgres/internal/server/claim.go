@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -33,33 +34,33 @@ func claimOf(req *pluginv1.PromoteRequest) *pgconf.Claim {
 
 // confirmByReplay waits until a standby that was cut off has replayed the claimed WAL. It returns
 // OUT_OF_RANGE if the standby comes to rest before that.
-func (s *Server) confirmByReplay(ctx context.Context, i *instance, req *pluginv1.PromoteRequest) error {
+func (s *Server) confirmByReplay(ctx context.Context, i *instance.Session, req *pluginv1.PromoteRequest) error {
 	claim := claimOf(req)
 	if claim != nil {
 		replayed, err := s.awaitReplay(ctx, i, claim.LSN)
 		if err != nil {
 			return err
 		}
-		if err := s.checkReach(ctx, i.c, claim, replayed); err != nil {
+		if err := s.checkReach(ctx, i.Config, claim, replayed); err != nil {
 			return err
 		}
-		claim.NewTimeline, claim.Verdict = nextTimeline(i.c, req.GetMinTimeline()), pgconf.Confirmed
+		claim.NewTimeline, claim.Verdict = nextTimeline(i.Config, req.GetMinTimeline()), pgconf.Confirmed
 	}
-	_, err := s.changeIntent(i.c, func(in *pgconf.Intent) { in.Claim = claim })
-	return errors.Join(err, s.letStandbysIn(i.c))
+	_, err := s.changeIntent(i.Config, func(in *pgconf.Intent) { in.Claim = claim })
+	return errors.Join(err, s.letStandbysIn(i.Config))
 }
 
 // awaitReplay waits until a standby that was cut off has replayed the WAL up to a position, or is
 // at rest. It returns the end of the last replayed record.
-func (s *Server) awaitReplay(ctx context.Context, i *instance, until wal.LSN) (wal.LSN, error) {
-	v, err := i.readSettings(ctx)
+func (s *Server) awaitReplay(ctx context.Context, i *instance.Session, until wal.LSN) (wal.LSN, error) {
+	v, err := i.ReadSettings(ctx)
 	if err != nil {
 		return 0, err
 	}
 	var look replayState
 	var blockers replayBlockers
-	err = pollUntilDone(ctx, time.Millisecond, func() (bool, error) {
-		if look, err = i.readReplayState(ctx, v.startupPID); err != nil || look.atRest || look.replayed >= until {
+	err = instance.Poll(ctx, time.Millisecond, func() (bool, error) {
+		if look, err = readReplayState(ctx, i, v.StartupPID); err != nil || look.atRest || look.replayed >= until {
 			return true, err
 		}
 		return false, blockers.remove(ctx, s, i, look)
@@ -116,7 +117,7 @@ func (s *Server) noteUnconfirmedClaim(ctx context.Context, c *config.Config, req
 	if _, err := s.changeIntent(c, func(in *pgconf.Intent) { in.Claim = claim }); err != nil {
 		return err
 	}
-	return reloadServer(c)
+	return instance.Reload(c)
 }
 
 // confirmByFork checks where the timeline of a new primary begins. If the claim holds, it lets the
@@ -131,7 +132,7 @@ func (s *Server) confirmByFork(c *config.Config) error {
 		confirmed := *claim
 		confirmed.Verdict = pgconf.Confirmed
 		_, err := s.changeIntent(c, func(in *pgconf.Intent) { in.Claim, in.StandbysKeptOut = &confirmed, false })
-		return errors.Join(err, reloadServer(c))
+		return errors.Join(err, instance.Reload(c))
 	}
 	return s.letStandbysIn(c)
 }
@@ -143,7 +144,7 @@ func (s *Server) keepStandbysOut(c *config.Config) error {
 	if _, err := s.changeIntent(c, func(in *pgconf.Intent) { in.StandbysKeptOut = true }); err != nil {
 		return err
 	}
-	return reloadServer(c)
+	return instance.Reload(c)
 }
 
 func (s *Server) letStandbysIn(c *config.Config) error {
@@ -153,7 +154,7 @@ func (s *Server) letStandbysIn(c *config.Config) error {
 	if _, err := s.changeIntent(c, func(in *pgconf.Intent) { in.StandbysKeptOut = false }); err != nil {
 		return err
 	}
-	return reloadServer(c)
+	return instance.Reload(c)
 }
 
 // findFork returns the position at which the new timeline leaves the history of the claim. It

@@ -78,7 +78,7 @@ func (s *Server) Configure(ctx context.Context, in sdk.Config) []*pluginv1.Diagn
 	if err := s.writePasswords(); err != nil {
 		return append(found, sdk.Errorf(sdk.Path("pgpass"), "password file cannot be written", "%v.", err))
 	}
-	s.spare.closeSession()
+	s.spare.Close()
 	if before == nil {
 		s.startBackground()
 	}
@@ -139,6 +139,6 @@ func (s *Server) Close(context.Context) error {
 		s.cancel()
 		s.wait.Wait()
 	}
-	s.spare.closeSession()
+	s.spare.Close()
 	return nil
 }

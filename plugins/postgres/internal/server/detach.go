@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
@@ -106,8 +107,8 @@ func (s *Server) detachRunning(ctx context.Context, c *config.Config) (wal.LSN, 
 	var look replayState
 	var backlog backlogProof
 	w := replayBlockade{afterDelay: observerSource{s}.Intent().DelaySuspended}
-	err = pollUntilDone(ctx, time.Millisecond, func() (bool, error) {
-		if look, err = i.readReplayState(ctx, startup); err != nil {
+	err = instance.Poll(ctx, time.Millisecond, func() (bool, error) {
+		if look, err = readReplayState(ctx, i, startup); err != nil {
 			return false, err
 		}
 		if backlog.holds(look) {
@@ -116,7 +117,7 @@ func (s *Server) detachRunning(ctx context.Context, c *config.Config) (wal.LSN, 
 		return look.atRest, w.check(look)
 	})
 	if err == nil {
-		err = i.completeSegment(ctx, look)
+		err = completeSegment(ctx, i, look)
 	}
 	if err == nil && look.replayed < look.end {
 		err = s.keepStandbysOut(c)
@@ -129,7 +130,7 @@ var errStillReplaying = errors.New("standby is detached, but has not replayed al
 // cutOffFromWAL takes the upstream and restore_command away from a standby. Only the startup
 // process uses them, so the function returns when that process has been told. startup is the PID of
 // that process.
-func (s *Server) cutOffFromWAL(ctx context.Context, c *config.Config) (i *instance, startup int, err error) {
+func (s *Server) cutOffFromWAL(ctx context.Context, c *config.Config) (i *instance.Session, startup int, err error) {
 	if last, _ := s.observer.LastSnapshot(); last != nil && last.State.GetRole() == pluginv1.Role_ROLE_PRIMARY {
 		return nil, 0, refusedErrorf("PostgreSQL is a primary")
 	}
@@ -145,12 +146,12 @@ func (s *Server) cutOffFromWAL(ctx context.Context, c *config.Config) (i *instan
 	if i, err = s.tryConnect(ctx, c); err != nil {
 		return nil, 0, err
 	}
-	v, err := i.reloadAllProcesses(ctx, observerSource{s}.Intent())
+	v, err := i.ReloadAllProcesses(ctx, observerSource{s}.Intent())
 	switch {
 	case err != nil:
-	case !v.recovering:
+	case !v.Recovering:
 		err = refusedErrorf("PostgreSQL is a primary")
-	case v.restoreCommand != "":
+	case v.RestoreCommand != "":
 		err = refusedErrorf(
 			"restore_command stays in force until a restart: before PostgreSQL 14, a reload cannot remove this setting",
 		)
@@ -161,7 +162,7 @@ func (s *Server) cutOffFromWAL(ctx context.Context, c *config.Config) (i *instan
 		i.Close()
 		return nil, 0, err
 	}
-	return i, v.startupPID, nil
+	return i, v.StartupPID, nil
 }
 
 // replayState is the state of a standby that was cut off, at one moment.
@@ -192,13 +193,13 @@ type replayState struct {
 // A WAL receiver flushes its WAL before it reports that it has stopped. So the end of the WAL is
 // known: it is the end of the last complete record, or the end of the WAL received after that
 // record.
-func (i *instance) readReplayState(ctx context.Context, startup int) (replayState, error) {
-	first := readSleepStates([]int{startup})
-	row, err := i.conn.QueryRow(ctx, `SELECT
+func readReplayState(ctx context.Context, i *instance.Session, startup int) (replayState, error) {
+	first := instance.ReadSleepStates([]int{startup})
+	row, err := i.QueryRow(ctx, `SELECT
  (SELECT count(*) FROM pg_stat_get_wal_receiver() w WHERE w.pid IS NOT NULL),
  (SELECT max(pid) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'walreceiver'),
  (SELECT coalesce(wait_event_type || ':' || wait_event, '') FROM pg_stat_get_activity(NULL)
-   WHERE backend_type = 'startup' AND pid = `+joinPIDs([]int{startup})+`),
+   WHERE backend_type = 'startup' AND pid = `+strconv.Itoa(startup)+`),
  pg_is_in_recovery(), pg_is_in_recovery() AND pg_is_wal_replay_paused(),
  coalesce(pg_last_wal_receive_lsn(), '0/0'), coalesce(pg_last_wal_replay_lsn(), '0/0')`)
 	if err != nil {
@@ -209,10 +210,10 @@ func (i *instance) readReplayState(ctx context.Context, startup int) (replayStat
 	if !recovering {
 		return replayState{}, refusedErrorf("PostgreSQL is not recovering any more")
 	}
-	if err := i.terminateReceiver(receiverPID); err != nil {
+	if err := terminateReceiver(i, receiverPID); err != nil {
 		return replayState{}, err
 	}
-	slept := process.SleptThrough(first[startup], readSleepStates([]int{startup})[startup])
+	slept := process.SleptThrough(first[startup], instance.ReadSleepStates([]int{startup})[startup])
 	_, event, _ := strings.Cut(waitingFor, ":")
 	out := replayState{waitingFor: waitingFor, paused: paused, at: time.Now()}
 	out.receives = receivers != "0" || receiverPID != ""
@@ -232,7 +233,7 @@ func (i *instance) readReplayState(ctx context.Context, startup int) (replayStat
 
 // terminateReceiver terminates the WAL receiver, if there is one. The startup process also does
 // this, but only when it needs more WAL. pg_terminate_backend refuses to terminate a receiver.
-func (i *instance) terminateReceiver(number string) error {
+func terminateReceiver(i *instance.Session, number string) error {
 	if number == "" {
 		return nil
 	}
@@ -240,7 +241,7 @@ func (i *instance) terminateReceiver(number string) error {
 	if err != nil {
 		return err
 	}
-	if st, err := procfs.ReadStat(pid); err != nil || st.Parent != i.server.PID {
+	if st, err := procfs.ReadStat(pid); err != nil || st.Parent != i.Server.PID {
 		return nil // the receiver has already ended
 	}
 	if err := syscall.Kill(pid, syscall.SIGTERM); !errors.Is(err, syscall.ESRCH) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/observe"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
@@ -93,7 +94,7 @@ func (b *detachedStart) hasBegunRecovery(c *config.Config) bool {
 // may run in the data directory.
 func (s *Server) walEndBeforeStart(ctx context.Context, p *progress) datadir.WALEnd {
 	var last *observe.Snapshot
-	err := pollUntilDone(ctx, 20*time.Millisecond, func() (done bool, err error) {
+	err := instance.Poll(ctx, 20*time.Millisecond, func() (done bool, err error) {
 		if last, err = s.observer.Refresh(ctx); err != nil || !last.IsReadingWAL() {
 			return true, err
 		}

@@ -23,12 +23,12 @@ func (s *Server) EndSessions(ctx context.Context, req *pluginv1.EndSessionsReque
 		}
 		clients = append(clients, a.String())
 	}
-	i, err := s.connect(ctx, s.currentConfig())
+	i, err := s.spare.Connect(ctx, s.currentConfig())
 	if err != nil {
 		return nil, toStatus(err)
 	}
 	defer i.Close()
-	row, err := i.conn.QueryRow(ctx, `SELECT
+	row, err := i.QueryRow(ctx, `SELECT
  count(*) FILTER (WHERE CASE WHEN wait_event = 'SyncRep' THEN false ELSE pg_terminate_backend(pid) END),
  count(*) FILTER (WHERE wait_event = 'SyncRep')
 FROM pg_stat_get_activity(NULL)

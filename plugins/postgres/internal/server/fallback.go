@@ -107,7 +107,7 @@ func (s *Server) rewriteFiles(c *config.Config, site pgconf.Site, auto []string)
 	s.mu.Lock()
 	s.site, s.checkedSite = &site, &site
 	s.mu.Unlock()
-	s.setWarning("access rules", site.AccessWarning())
+	s.observer.SetWarning("access rules", site.AccessWarning())
 	if err := site.Save(c); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -27,12 +28,12 @@ func (s *Server) Follow(ctx context.Context, req *pluginv1.FollowRequest) (*plug
 
 // setUpstream makes a running standby stream from upstream, or from nobody if upstream is nil.
 func (s *Server) setUpstream(ctx context.Context, c *config.Config, upstream *pgconf.Peer) error {
-	i, err := s.connect(ctx, c)
+	i, err := s.spare.Connect(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer i.Close()
-	if err := i.requireStandby(ctx); err != nil {
+	if err := requireStandby(ctx, i); err != nil {
 		return err
 	}
 	if err := s.adoptServer(ctx, i); err != nil {
@@ -47,5 +48,14 @@ func (s *Server) setUpstream(ctx context.Context, c *config.Config, upstream *pg
 	}); err != nil {
 		return err
 	}
-	return i.reloadAndWait(ctx, observerSource{s}.Intent())
+	return i.ReloadAndWait(ctx, observerSource{s}.Intent())
+}
+
+// requireStandby returns an error if the server is a primary.
+func requireStandby(ctx context.Context, i *instance.Session) error {
+	yes, err := i.IsRecovering(ctx)
+	if err == nil && !yes {
+		return refusedErrorf("PostgreSQL is a primary")
+	}
+	return err
 }

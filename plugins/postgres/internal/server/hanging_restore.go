@@ -52,7 +52,7 @@ func (s *Server) watchRestoreCommand(ctx context.Context) {
 		}
 		if w.hangs > 0 && time.Now().After(w.pausedUntil) {
 			w = restoreWatch{}
-			s.setWarning("restore_command", "")
+			s.observer.SetWarning("restore_command", "")
 		}
 		select {
 		case <-changed:
@@ -84,7 +84,7 @@ func (w *restoreWatch) check(s *Server, postmaster int) {
 	case upstream == nil || upstream.StreamOnly || now.Before(w.pausedUntil):
 	case now.Sub(w.advanced) >= restorePatience<<min(w.hangs, 6):
 		w.hangs, w.pausedUntil = w.hangs+1, now.Add(restorePause)
-		s.setWarning("restore_command", hangingRestoreWarning)
+		s.observer.SetWarning("restore_command", hangingRestoreWarning)
 	default:
 		return
 	}

@@ -63,20 +63,20 @@ const examineLimit = 2 * time.Second
 func (s *Server) findHindrances(ctx context.Context, stop plannedStop) ([]*pluginv1.Hindrance, error) {
 	limited, cancel := context.WithTimeout(ctx, examineLimit)
 	defer cancel()
-	i, err := s.connect(ctx, s.currentConfig())
+	i, err := s.spare.Connect(ctx, s.currentConfig())
 	if err != nil {
 		return nil, err
 	}
 	defer i.Close()
-	standby, err := i.isRecovering(ctx)
+	standby, err := i.IsRecovering(ctx)
 	if err != nil {
 		return nil, err
 	}
 	slots, err := s.readForeignSlots(ctx, i)
 	if err != nil || standby {
-		return slotsLostByCopy(i.c, slots), err
+		return slotsLostByCopy(i.Config, slots), err
 	}
-	answer, err := i.conn.Query(ctx, hindrancesSQL+";\n"+databasesSQL)
+	answer, err := i.Query(ctx, hindrancesSQL+";\n"+databasesSQL)
 	if err != nil {
 		return nil, err
 	}
@@ -85,9 +85,9 @@ func (s *Server) findHindrances(ctx context.Context, stop plannedStop) ([]*plugi
 		found = append(found, &pluginv1.Hindrance{What: row[1], Severe: row[0] == "t"})
 	}
 	unlogged := make(chan []*pluginv1.Hindrance, 1)
-	go func() { unlogged <- i.findUnloggedTables(limited, answer[1]) }()
+	go func() { unlogged <- findUnloggedTables(limited, i, answer[1]) }()
 	if !stop.inPlace {
-		found = append(found, slotsLeftBehind(limited, i.c, slots, stop.successors)...)
+		found = append(found, slotsLeftBehind(limited, i.Config, slots, stop.successors)...)
 	}
 	return severeFirst(append(found, <-unlogged...)), nil
 }

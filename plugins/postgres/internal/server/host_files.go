@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -23,17 +24,16 @@ const hostFilesInterval = 5 * time.Second
 func (s *Server) watchHostFiles(ctx context.Context) {
 	var checked time.Time
 	var lastFailure string
-	for {
-		last, changed := s.observer.LastSnapshot()
+	for last := range s.observer.Snapshots(ctx) {
 		c := s.currentConfig()
-		running := last != nil && last.State.GetStatus() == pluginv1.Status_STATUS_RUNNING
+		running := last.IsRunning()
 		var err error
 		if running && last.State.GetRole() == pluginv1.Role_ROLE_PRIMARY {
 			err = s.removeStandbyTimeouts(c)
 		}
 		if time.Since(checked) > hostFilesInterval {
 			checked = time.Now()
-			s.setWarning("state directory", stateDirWarning(c.StateDir))
+			s.observer.SetWarning("state directory", stateDirWarning(c.StateDir))
 			if running && pgconf.HasPgvigilConfig(c) {
 				err = errors.Join(err, s.saveCertificates(c, false), s.recheckChangedHBA(ctx, c))
 			}
@@ -41,11 +41,6 @@ func (s *Server) watchHostFiles(ctx context.Context) {
 		if err != nil && err.Error() != lastFailure && ctx.Err() == nil {
 			lastFailure = err.Error()
 			s.log.Warn("files of postgresql could not be updated", "error", err)
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
 		}
 	}
 }
@@ -60,7 +55,7 @@ func (s *Server) removeStandbyTimeouts(c *config.Config) error {
 	if err := pgconf.RemoveStandbyTimeouts(c); err != nil {
 		return err
 	}
-	return reloadServer(c)
+	return instance.Reload(c)
 }
 
 // stateDirWarning returns a warning if the disk of the state directory is nearly full. A member

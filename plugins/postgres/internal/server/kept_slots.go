@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/archive"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
@@ -84,7 +85,7 @@ func askPrimary(ctx context.Context, c *config.Config, up pgconf.Peer, d archive
 		return n, err
 	}
 	defer conn.Close()
-	if row, err := conn.QueryRow(ctx, "SELECT pg_is_in_recovery()"); err != nil || row[0] == "t" {
+	if standby, err := conn.IsRecovering(ctx); err != nil || standby {
 		return n, cmp.Or(err, errNotPromotedYet)
 	}
 	if n.slots, err = readPhysicalSlots(ctx, conn); err == nil {
@@ -100,8 +101,8 @@ func (w *keptSlots) runRound(ctx context.Context, s *Server) (time.Duration, err
 		w.warnIfLasting(s, "")
 		return keepWALInterval / 4, nil // no WAL arrives, and a promotion may be under way
 	}
-	err := s.withSession(ctx, func(ctx context.Context, i *instance) (err error) {
-		w.mode, err = i.readArchiveMode(ctx)
+	err := s.spare.Use(ctx, s.currentConfig(), func(ctx context.Context, i *instance.Session) (err error) {
+		w.mode, err = readArchiveMode(ctx, i)
 		return errors.Join(err, s.repairSlots(ctx, i))
 	})
 	return keepWALInterval, errors.Join(err, w.followPrimary(ctx, s, *up, wal.LSN(last.State.GetReplayedLsn())))
@@ -151,14 +152,14 @@ func (w *keptSlots) followPrimary(ctx context.Context, s *Server, up pgconf.Peer
 		pause, trouble = laggingAskInterval, interruptedArchiving
 	}
 	w.warnIfLasting(s, trouble)
-	return s.withSession(ctx, func(ctx context.Context, i *instance) error {
+	return s.spare.Use(ctx, s.currentConfig(), func(ctx context.Context, i *instance.Session) error {
 		var failed error
 		for _, name := range (observerSource{s}).Intent().Slots {
 			to := limit
 			if needed := needs.slots[name].restart; needed != 0 && needed < limit {
 				to, pause = needed, min(pause, laggingAskInterval)
 			}
-			failed = errors.Join(failed, i.advanceStandbySlot(ctx, name, to))
+			failed = errors.Join(failed, advanceStandbySlot(ctx, i, name, to))
 		}
 		w.askAgain = time.Now().Add(pause)
 		return errors.Join(failed, s.keepUnarchived(ctx, i, progress, d))
@@ -172,9 +173,9 @@ func (w *keptSlots) goOnWithoutAnswer(ctx context.Context, s *Server, redo wal.L
 	if !w.warnIfLasting(s, warning) {
 		return nil
 	}
-	return s.withSession(ctx, func(ctx context.Context, i *instance) (err error) {
+	return s.spare.Use(ctx, s.currentConfig(), func(ctx context.Context, i *instance.Session) (err error) {
 		for _, name := range (observerSource{s}).Intent().Slots {
-			err = errors.Join(err, i.advanceStandbySlot(ctx, name, redo))
+			err = errors.Join(err, advanceStandbySlot(ctx, i, name, redo))
 		}
 		return err
 	})
@@ -190,21 +191,21 @@ func (w *keptSlots) warnIfLasting(s *Server, trouble string) bool {
 	case time.Since(w.troubleSince) < keptWALPatience:
 		trouble = ""
 	}
-	s.setWarning(keptWALTopic, trouble)
+	s.observer.SetWarning(keptWALTopic, trouble)
 	return trouble != ""
 }
 
 // repairSlots repairs the slots of the members on a standby. A slot that has lost its WAL would
 // keep nothing any more. A slot of a former primary still has the xmin of its last reader. With
 // hot_standby_feedback, the standby passes this xmin on, and VACUUM on the primary removes nothing.
-func (s *Server) repairSlots(ctx context.Context, i *instance) error {
-	slots, err := readPhysicalSlots(ctx, i.conn)
+func (s *Server) repairSlots(ctx context.Context, i *instance.Session) error {
+	slots, err := readPhysicalSlots(ctx, i.Conn)
 	for _, name := range (observerSource{s}).Intent().Slots {
 		switch sl, exists := slots[name]; {
 		case !exists || sl.active || sl.restart != 0 && !sl.hasXmin:
-		case sl.restart != 0 && session.ClearSlotXmin(ctx, i.c, i.server.Address, name) == nil:
+		case sl.restart != 0 && session.ClearSlotXmin(ctx, i.Config, i.Server.Address, name) == nil:
 		default: // the new slot keeps only the WAL since the last restartpoint
-			_, failed := i.conn.Query(ctx, fmt.Sprintf("SELECT pg_drop_replication_slot(%[1]s), "+
+			_, failed := i.Query(ctx, fmt.Sprintf("SELECT pg_drop_replication_slot(%[1]s), "+
 				"pg_create_physical_replication_slot(%[1]s, true) WHERE pg_is_in_recovery()", session.QuoteLiteral(name)))
 			err = errors.Join(err, failed)
 		}
@@ -217,15 +218,15 @@ func advanceSlotSQL(name string, to wal.LSN) string {
  WHERE slot_name = %[1]s AND NOT active AND wal_status <> 'lost' AND restart_lsn < '%[2]s'`, session.QuoteLiteral(name), to)
 }
 
-func (i *instance) advanceStandbySlot(ctx context.Context, name string, to wal.LSN) error {
-	_, err := i.conn.Query(ctx, advanceSlotSQL(name, to)+" AND pg_is_in_recovery()")
+func advanceStandbySlot(ctx context.Context, i *instance.Session, name string, to wal.LSN) error {
+	_, err := i.Query(ctx, advanceSlotSQL(name, to)+" AND pg_is_in_recovery()")
 	return err
 }
 
 // keepUnarchived creates, advances or drops the slot of the archive. The slots of the members come
 // first if there are too few slots. A member that is alone needs none: no other member can lead.
-func (s *Server) keepUnarchived(ctx context.Context, i *instance, p archive.Progress, d archive.Directory) error {
-	slots, err := readPhysicalSlots(ctx, i.conn)
+func (s *Server) keepUnarchived(ctx context.Context, i *instance.Session, p archive.Progress, d archive.Directory) error {
+	slots, err := readPhysicalSlots(ctx, i.Conn)
 	if err != nil {
 		return err
 	}
@@ -235,11 +236,11 @@ func (s *Server) keepUnarchived(ctx context.Context, i *instance, p archive.Prog
 	name := session.QuoteLiteral(pgconf.ArchiveSlot)
 	switch sl, exists := slots[pgconf.ArchiveSlot]; {
 	case exists && (!p.IsKnown() || len(members) == 0 || sl.restart == 0):
-		_, err = i.conn.Query(ctx, "SELECT pg_drop_replication_slot("+name+")")
+		_, err = i.Query(ctx, "SELECT pg_drop_replication_slot("+name+")")
 	case exists:
-		_, err = i.conn.Query(ctx, advanceSlotSQL(pgconf.ArchiveSlot, firstUnarchived(p, d)))
+		_, err = i.Query(ctx, advanceSlotSQL(pgconf.ArchiveSlot, firstUnarchived(p, d)))
 	case wanted:
-		_, err = i.conn.Query(ctx, "SELECT pg_create_physical_replication_slot("+name+", true) "+
+		_, err = i.Query(ctx, "SELECT pg_create_physical_replication_slot("+name+", true) "+
 			"WHERE (SELECT count(*) FROM pg_get_replication_slots()) < current_setting('max_replication_slots')::int")
 	}
 	return err

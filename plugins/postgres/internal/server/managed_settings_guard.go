@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 )
@@ -112,7 +113,7 @@ func (s *Server) undoAlterSystem() {
 	if err == nil && changed {
 		s.log.Warn("somebody used alter system for a parameter that pgvigil manages, " +
 			"or for a value with which no cluster works, and pgvigil removes the change")
-		err = reloadServer(c)
+		err = instance.Reload(c)
 	}
 	if err != nil {
 		s.log.Warn("a change by ALTER SYSTEM could not be removed", "error", err)
@@ -137,9 +138,9 @@ func (s *Server) restoreConfigFiles(ctx context.Context) {
 	if err == nil && changed {
 		s.log.Warn("somebody changed a configuration file that pgvigil writes, and pgvigil writes the file again")
 		s.forgetSyncProof() // other synchronous standbys may be in force already
-		err = errors.Join(reloadServer(c), s.recheckSite(ctx))
+		err = errors.Join(instance.Reload(c), s.recheckSite(ctx))
 		if again, failed := s.changeIntent(c, func(*pgconf.Intent) {}); again || failed != nil {
-			err = errors.Join(err, failed, reloadServer(c))
+			err = errors.Join(err, failed, instance.Reload(c))
 		}
 		s.observer.Wake()
 	}

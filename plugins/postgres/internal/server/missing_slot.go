@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/observe"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
@@ -92,7 +93,7 @@ func (s *Server) useSlot(up pgconf.Peer, use bool) {
 		}
 	})
 	if err == nil && changed {
-		err = reloadServer(c)
+		err = instance.Reload(c)
 	}
 	switch {
 	case err != nil:

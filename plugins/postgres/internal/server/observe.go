@@ -23,20 +23,15 @@ func (s *Server) Observe(req *pluginv1.ObserveRequest, out grpc.ServerStreamingS
 		return err
 	}
 	var sent *observe.Snapshot
-	for {
-		last, changed := s.observer.LastSnapshot()
+	for last := range s.observer.Snapshots(out.Context()) {
 		if isDue(sent, last, interval) {
 			if err := out.Send(last.State); err != nil {
 				return err
 			}
 			sent = last
 		}
-		select {
-		case <-changed:
-		case <-out.Context().Done():
-			return out.Context().Err()
-		}
 	}
+	return out.Context().Err()
 }
 
 // refreshObservation gives the observer a short time to look again, because its last state may be

@@ -9,6 +9,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/initdb"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -44,12 +45,12 @@ func (t *roleCheckTimes) repairWhenDue(ctx context.Context, s *Server, st *plugi
 func (s *Server) repairOwnRole(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	i, err := s.connect(ctx, s.currentConfig())
+	i, err := s.spare.Connect(ctx, s.currentConfig())
 	if err != nil {
 		return // the next round tries again
 	}
 	defer i.Close()
-	done, err := i.repairOwnRole(ctx)
+	done, err := repairOwnRole(ctx, i)
 	switch {
 	case err != nil:
 		s.log.Warn("pgvigil's own role could not be checked", "role", config.OwnRole, "error", err)
@@ -61,8 +62,8 @@ func (s *Server) repairOwnRole(ctx context.Context) {
 // repairOwnRole creates or repairs the role, and reports whether that was necessary. It waits
 // neither for standbys nor for a lock on the roles. The role is not created yet if the server does
 // not read pgvigil's pg_hba.conf, because that file keeps the role off the network.
-func (i *instance) repairOwnRole(ctx context.Context) (done bool, err error) {
-	sets, err := i.conn.Query(ctx, `BEGIN; SET LOCAL synchronous_commit = local; SET LOCAL lock_timeout = '100ms';
+func repairOwnRole(ctx context.Context, i *instance.Session) (done bool, err error) {
+	sets, err := i.Query(ctx, `BEGIN; SET LOCAL synchronous_commit = local; SET LOCAL lock_timeout = '100ms';
 SELECT rolsuper AND rolcanlogin FROM pg_authid WHERE rolname = '`+config.OwnRole+`';
 SELECT count(*) > 0 FROM pg_hba_file_rules WHERE user_name = '{`+config.OwnRole+`}' AND auth_method = 'reject';
 `+renameSharedRoleSQL(config.OwnRole, "rolsuper"))
@@ -76,6 +77,6 @@ SELECT count(*) > 0 FROM pg_hba_file_rules WHERE user_name = '{`+config.OwnRole+
 		there := len(role) > 0 && len(renames) == 0
 		sql = append(renames, initdb.OwnRoleStatements(there)...)
 	}
-	_, err = i.conn.Query(ctx, strings.Join(append(sql, "COMMIT"), "; "))
+	_, err = i.Query(ctx, strings.Join(append(sql, "COMMIT"), "; "))
 	return len(sql) > 0, err
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -20,7 +21,7 @@ func (s *Server) PreviewAdoption(
 	_ *pluginv1.PreviewAdoptionRequest,
 ) (*pluginv1.PreviewAdoptionResponse, error) {
 	c := s.currentConfig()
-	i, err := openSession(ctx, c)
+	i, err := instance.Open(ctx, c)
 	if session.IsRefusal(err) {
 		return &pluginv1.PreviewAdoptionResponse{
 			LoginProblem:    err.Error(),
@@ -31,16 +32,16 @@ func (s *Server) PreviewAdoption(
 		return nil, toStatus(err)
 	}
 	defer i.Close()
-	out, err := i.previewAdoption(ctx)
+	out, err := previewAdoption(ctx, i)
 	return out, toStatus(err)
 }
 
-func (i *instance) previewAdoption(ctx context.Context) (*pluginv1.PreviewAdoptionResponse, error) {
-	found, err := i.foundSettings(ctx)
+func previewAdoption(ctx context.Context, i *instance.Session) (*pluginv1.PreviewAdoptionResponse, error) {
+	found, err := foundSettings(ctx, i)
 	if err != nil {
 		return nil, err
 	}
-	rows, err := i.conn.Query(ctx, runningSettingsSQL+`;
+	rows, err := i.Query(ctx, runningSettingsSQL+`;
 SELECT pg_read_file(current_setting('data_directory') || '/postgresql.auto.conf', 0, 1000000, true),
  current_setting('config_file'), current_setting('hba_file');
 SELECT array_to_string(database, ' '), array_to_string(user_name, ' ') FROM pg_hba_file_rules
@@ -49,16 +50,16 @@ SELECT array_to_string(database, ' '), array_to_string(user_name, ' ') FROM pg_h
 		return nil, err
 	}
 	auto, configFile, hbaFile := rows[1][0][0], rows[1][0][1], rows[1][0][2]
-	after := pgconf.SettingsAfterAdoption(i.c, found, auto)
-	elsewhere := !sameFile(configFile, filepath.Join(i.c.DataDir, "postgresql.conf"))
+	after := pgconf.SettingsAfterAdoption(i.Config, found, auto)
+	elsewhere := !sameFile(configFile, filepath.Join(i.Config.DataDir, "postgresql.conf"))
 	out := &pluginv1.PreviewAdoptionResponse{}
 	for _, row := range rows[0] {
 		if change := newRunningSetting(row).changeTo(after, found, elsewhere); change != nil {
 			out.Settings = append(out.Settings, change)
 		}
 	}
-	if !sameFile(hbaFile, filepath.Join(i.c.DataDir, "pg_hba.conf")) {
-		out.MissingHbaLines = missingAccessLines(i.c, rows[2])
+	if !sameFile(hbaFile, filepath.Join(i.Config.DataDir, "pg_hba.conf")) {
+		out.MissingHbaLines = missingAccessLines(i.Config, rows[2])
 	}
 	return out, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -24,7 +25,7 @@ func (s *Server) Promote(req *pluginv1.PromoteRequest, out stream) error {
 			return errors.Join(s.promoteWithoutSession(ctx, c, req, p), ctx.Err())
 		}
 		defer i.Close()
-		recovering, err := i.isRecovering(ctx)
+		recovering, err := i.IsRecovering(ctx)
 		if err != nil {
 			return err
 		}
@@ -37,7 +38,7 @@ func (s *Server) Promote(req *pluginv1.PromoteRequest, out stream) error {
 
 // completePromotion finishes a promotion if PostgreSQL is already a primary, for example when the
 // supervisor repeats the call.
-func (s *Server) completePromotion(ctx context.Context, i *instance, req *pluginv1.PromoteRequest) error {
+func (s *Server) completePromotion(ctx context.Context, i *instance.Session, req *pluginv1.PromoteRequest) error {
 	tli, err := primaryTimeline(ctx, i)
 	if err != nil {
 		return err
@@ -49,7 +50,7 @@ func (s *Server) completePromotion(ctx context.Context, i *instance, req *plugin
 			req.GetMinTimeline(),
 		)
 	}
-	if err := s.confirmByFork(i.c); err != nil {
+	if err := s.confirmByFork(i.Config); err != nil {
 		return err
 	}
 	return s.applyBeforeOpening(ctx, i, req, false)
@@ -65,7 +66,7 @@ const syncProofLimit = 10 * time.Second
 // calls Apply after the promotion, and Apply then reports the missing slot.
 func (s *Server) applyBeforeOpening(
 	ctx context.Context,
-	i *instance,
+	i *instance.Session,
 	req *pluginv1.PromoteRequest,
 	blockCommits bool,
 ) error {
@@ -87,7 +88,7 @@ func (s *Server) applyBeforeOpening(
 	return err
 }
 
-func (s *Server) promoteStandby(ctx context.Context, i *instance, req *pluginv1.PromoteRequest, p *progress) error {
+func (s *Server) promoteStandby(ctx context.Context, i *instance.Session, req *pluginv1.PromoteRequest, p *progress) error {
 	p.setPhase("preparing", "")
 	if err := s.prepareToOpen(ctx, i, req); err != nil {
 		return err
@@ -95,14 +96,14 @@ func (s *Server) promoteStandby(ctx context.Context, i *instance, req *pluginv1.
 	if err := s.forceTimelineAbove(ctx, i, req.GetMinTimeline()); err != nil {
 		return err
 	}
-	s.inheritArchiving(ctx, i.c)
+	s.inheritArchiving(ctx, i.Config)
 	p.setPhase("promoting", "")
-	if _, err := i.conn.QueryRow(ctx, "SELECT pg_promote(false)"); err != nil {
+	if _, err := i.QueryRow(ctx, "SELECT pg_promote(false)"); err != nil {
 		return err
 	}
 	err := s.awaitEndOfRecovery(ctx, i)
 	if err == nil {
-		err = s.confirmByFork(i.c)
+		err = s.confirmByFork(i.Config)
 	}
 	if err == nil {
 		err = s.moveSyncBarrier(ctx, i)
@@ -118,9 +119,9 @@ func (s *Server) promoteStandby(ctx context.Context, i *instance, req *pluginv1.
 
 // moveSyncBarrier moves the barrier of the proof that was made before the promotion. The barrier is
 // then where the new primary begins to write.
-func (s *Server) moveSyncBarrier(ctx context.Context, i *instance) error {
+func (s *Server) moveSyncBarrier(ctx context.Context, i *instance.Session) error {
 	s.mu.Lock()
-	k, changes := s.syncProof.forServer(i.server), s.syncProof.changes
+	k, changes := s.syncProof.forServer(i.Server), s.syncProof.changes
 	s.mu.Unlock()
 	if k == nil {
 		return nil
@@ -129,7 +130,7 @@ func (s *Server) moveSyncBarrier(ctx context.Context, i *instance) error {
 }
 
 // checkTimeline checks that PostgreSQL chose a timeline greater than least.
-func (s *Server) checkTimeline(ctx context.Context, i *instance, least uint32) error {
+func (s *Server) checkTimeline(ctx context.Context, i *instance.Session, least uint32) error {
 	tli, err := primaryTimeline(ctx, i)
 	if err == nil && tli <= least {
 		return refusedErrorf("PostgreSQL was promoted to timeline %d, which is not greater than %d", tli, least)
@@ -137,8 +138,8 @@ func (s *Server) checkTimeline(ctx context.Context, i *instance, least uint32) e
 	return err
 }
 
-func primaryTimeline(ctx context.Context, i *instance) (uint32, error) {
-	row, err := i.conn.QueryRow(ctx, "SELECT substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8)")
+func primaryTimeline(ctx context.Context, i *instance.Session) (uint32, error) {
+	row, err := i.QueryRow(ctx, "SELECT substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8)")
 	if err != nil {
 		return 0, err
 	}
@@ -150,11 +151,11 @@ func primaryTimeline(ctx context.Context, i *instance) (uint32, error) {
 // from its own timeline while it finds a history file, and chooses the first timeline without one.
 // So each timeline up to least gets a history file. These files name no ancestor, so no server
 // follows them.
-func (s *Server) forceTimelineAbove(ctx context.Context, i *instance, least uint32) error {
+func (s *Server) forceTimelineAbove(ctx context.Context, i *instance.Session, least uint32) error {
 	if least == 0 {
 		return nil
 	}
-	row, err := i.conn.QueryRow(
+	row, err := i.QueryRow(
 		ctx,
 		"SELECT greatest((pg_control_checkpoint()).timeline_id, (pg_control_recovery()).min_recovery_end_timeline)",
 	)
@@ -165,17 +166,17 @@ func (s *Server) forceTimelineAbove(ctx context.Context, i *instance, least uint
 	if err != nil {
 		return err
 	}
-	return reserveTimelines(i.c, uint32(current), least)
+	return reserveTimelines(i.Config, uint32(current), least)
 }
 
 // runCheckpoint requests a checkpoint. It uses a session of its own, because other calls may need
 // the kept session meanwhile.
 func runCheckpoint(ctx context.Context, c *config.Config) error {
-	i, err := openSession(ctx, c)
+	i, err := instance.Open(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer i.Close()
-	_, err = i.conn.Query(ctx, "CHECKPOINT")
+	_, err = i.Query(ctx, "CHECKPOINT")
 	return err
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
@@ -28,12 +29,12 @@ import (
 // tryConnectLimit is how long a failover waits for a session before it continues without one.
 const tryConnectLimit = 2 * time.Second
 
-// tryConnect connects to the running server as connect does, but gives up soon if the server
+// tryConnect connects to the running server as Spare.Connect does, but gives up soon if the server
 // accepts no session.
-func (s *Server) tryConnect(ctx context.Context, c *config.Config) (*instance, error) {
+func (s *Server) tryConnect(ctx context.Context, c *config.Config) (*instance.Session, error) {
 	short, cancel := context.WithTimeoutCause(ctx, tryConnectLimit, fmt.Errorf("no session within %s", tryConnectLimit))
 	defer cancel()
-	return s.connect(short, c)
+	return s.spare.Connect(short, c)
 }
 
 // stopToDetach stops a standby that could not be detached by a session. A stopped standby receives
@@ -70,20 +71,18 @@ func (s *Server) promoteWithoutSession(
 	req *pluginv1.PromoteRequest,
 	p *progress,
 ) error {
-	m, running, err := datadir.FindPostmaster(c.DataDir)
+	m, err := instance.Find(c)
 	if err != nil {
 		return err
 	}
 	b := s.findDetachedStart(c, m)
 	switch {
-	case !running:
-		return refusedErrorf("PostgreSQL is not running")
 	case b == nil:
 		return refusedErrorf("PostgreSQL accepts no connections, and was not started as a standby without a leader")
 	case b.syncNamesChanged || b.SyncNames != req.GetSynchronousStandbyNames():
 		return refusedErrorf("PostgreSQL accepts no connections, and was started with other synchronous_standby_names")
 	}
-	if err := pollUntilDone(ctx, 5*time.Millisecond, func() (bool, error) { return b.hasBegunRecovery(c), s.requireStillRunning(c, m) }); err != nil {
+	if err := instance.Poll(ctx, 5*time.Millisecond, func() (bool, error) { return b.hasBegunRecovery(c), s.requireStillRunning(c, m) }); err != nil {
 		return err
 	}
 	k, err := datadir.ReadControl(ctx, c, c.DataDir)
@@ -118,11 +117,11 @@ func (s *Server) promoteWithoutSession(
 
 // connectAfterOpening connects to a server that was promoted just now. The server accepts sessions
 // a moment later. If it does not, the result is nil.
-func (s *Server) connectAfterOpening(ctx context.Context, c *config.Config) *instance {
+func (s *Server) connectAfterOpening(ctx context.Context, c *config.Config) *instance.Session {
 	short, cancel := context.WithTimeout(ctx, tryConnectLimit)
 	defer cancel()
-	var out *instance
-	_ = pollUntilDone(short, time.Millisecond, func() (bool, error) {
+	var out *instance.Session
+	_ = instance.Poll(short, time.Millisecond, func() (bool, error) {
 		i, err := s.tryConnect(short, c)
 		if _, wait := session.NotReady(err); wait {
 			return false, nil
@@ -139,7 +138,7 @@ func (s *Server) signalPromotion(ctx context.Context, c *config.Config, m datadi
 	const again = time.Second
 	request := filepath.Join(c.DataDir, "promote")
 	var asked time.Time
-	return pollUntilDone(ctx, 5*time.Millisecond, func() (bool, error) {
+	return instance.Poll(ctx, 5*time.Millisecond, func() (bool, error) {
 		if open, err := datadir.IsOpenPrimary(c.DataDir); open || err != nil {
 			return open, err
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 )
 
@@ -33,10 +34,10 @@ const endBlockersSQL = `SELECT pg_terminate_backend(a.pid) FROM pg_stat_get_acti
 
 // awaitEndOfRecovery waits until a standby that was told to promote accepts writes. PostgreSQL
 // first replays the rest of its WAL.
-func (s *Server) awaitEndOfRecovery(ctx context.Context, i *instance) error {
+func (s *Server) awaitEndOfRecovery(ctx context.Context, i *instance.Session) error {
 	var blockers replayBlockers
-	return pollUntilDone(ctx, time.Millisecond, func() (bool, error) {
-		row, err := i.conn.QueryRow(ctx, "SELECT pg_is_in_recovery(), pg_last_wal_replay_lsn()")
+	return instance.Poll(ctx, time.Millisecond, func() (bool, error) {
+		row, err := i.QueryRow(ctx, "SELECT pg_is_in_recovery(), pg_last_wal_replay_lsn()")
 		if err != nil || row[0] != "t" {
 			return err == nil, err
 		}
@@ -55,14 +56,14 @@ type replayBlockers struct {
 }
 
 // remove ends a pause, a replay delay, and queries for which replay has waited for queryGrace.
-func (b *replayBlockers) remove(ctx context.Context, s *Server, i *instance, look replayState) error {
+func (b *replayBlockers) remove(ctx context.Context, s *Server, i *instance.Session, look replayState) error {
 	if look.replayed != b.replayed || b.standingSince.IsZero() {
 		b.standingSince, b.replayed = time.Now(), look.replayed
 	}
 	standing, delayed := time.Since(b.standingSince), strings.HasSuffix(look.waitingFor, ":RecoveryApplyDelay")
 	switch {
 	case look.paused:
-		_, err := i.conn.Query(ctx, "SELECT pg_wal_replay_resume()")
+		_, err := i.Query(ctx, "SELECT pg_wal_replay_resume()")
 		return err
 	case delayed && standing >= blockedLimit:
 		return refusedErrorf("replay still waits for recovery_min_apply_delay")
@@ -71,7 +72,7 @@ func (b *replayBlockers) remove(ctx context.Context, s *Server, i *instance, loo
 	case standing < queryGrace:
 		return nil
 	}
-	ended, err := i.conn.Query(ctx, fmt.Sprintf(endBlockersSQL, standing.Milliseconds()))
+	ended, err := i.Query(ctx, fmt.Sprintf(endBlockersSQL, standing.Milliseconds()))
 	if err == nil && len(ended[0]) > 0 {
 		s.log.Warn("sessions on this standby delayed the promotion, and pgvigil ended them",
 			"sessions", len(ended[0]))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/trial"
 	"github.com/pgvigil/pgvigil/plugins/sdk"
@@ -95,7 +96,7 @@ func (s *Server) recheckChangedHBA(ctx context.Context, c *config.Config) error 
 	if _, err := s.changeIntent(s.currentConfig(), func(*pgconf.Intent) {}); err != nil {
 		return err
 	}
-	return reloadServer(c)
+	return instance.Reload(c)
 }
 
 func trySettings(
@@ -159,7 +160,7 @@ func (s *Server) useSite(c *config.Config, site pgconf.Site) error {
 	known := s.site != nil && s.site.Fingerprint == site.Fingerprint && len(s.site.Refused) == len(site.Refused)
 	s.site, s.checkedSite = &site, &site
 	s.mu.Unlock()
-	s.setWarning("access rules", site.AccessWarning())
+	s.observer.SetWarning("access rules", site.AccessWarning())
 	if known {
 		return nil
 	}
@@ -187,7 +188,7 @@ func (s *Server) useNewConfig(ctx context.Context, used *config.Config) error {
 	}
 	changed, err := s.changeIntent(now, func(*pgconf.Intent) {})
 	if err == nil && changed {
-		err = reloadServer(now)
+		err = instance.Reload(now)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/sdk"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -48,13 +49,13 @@ const receiverWaits = "waiting"
 // replayWithoutDelay suspends the replay delay if the standby waits for it and does not stream. The
 // function returns when the delay does not matter any more, and is in force again.
 func (s *Server) replayWithoutDelay(ctx context.Context) {
-	i, err := openSession(ctx, s.currentConfig()) // leave the spare session to the calls of a failover
+	i, err := instance.Open(ctx, s.currentConfig()) // leave the spare session to the calls of a failover
 	if err != nil {
 		return // the next round tries again
 	}
 	defer i.Close()
-	_ = pollUntilDone(ctx, 5*time.Millisecond, func() (bool, error) {
-		waits, err := i.readReplayWait(ctx)
+	_ = instance.Poll(ctx, 5*time.Millisecond, func() (bool, error) {
+		waits, err := readReplayWait(ctx, i)
 		if err != nil {
 			return false, err // PostgreSQL has ended, or the next round tries again
 		}
@@ -83,8 +84,8 @@ type replayWait struct {
 	hasReplayed bool
 }
 
-func (i *instance) readReplayWait(ctx context.Context) (replayWait, error) {
-	row, err := i.conn.QueryRow(ctx, `SELECT NOT pg_is_in_recovery()
+func readReplayWait(ctx context.Context, i *instance.Session) (replayWait, error) {
+	row, err := i.QueryRow(ctx, `SELECT NOT pg_is_in_recovery()
  OR EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE backend_type = 'walreceiver')
   AND coalesce((SELECT status FROM pg_stat_get_wal_receiver()), '') <> '`+receiverWaits+`',
  (SELECT wait_event FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup')`)
@@ -111,7 +112,7 @@ func (s *Server) setDelaySuspended(suspended bool) error {
 		s.log.Info("recovery_min_apply_delay is in force again")
 	}
 	s.observer.Wake()
-	return reloadServer(c)
+	return instance.Reload(c)
 }
 
 // noteDelaySuspended tells operators that the replay delay was suspended.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/observe"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -21,30 +22,12 @@ func (s *Server) guardReplication(ctx context.Context) {
 	s.wait.Go(func() {
 		var g replicationGuard
 		defer g.watchClosely(s, false)
-		s.afterEachAnswer(ctx, func(st *pluginv1.ObserveResponse, r *observe.Replication) { g.react(s, st, r) })
+		s.observer.AfterEachAnswer(ctx, func(st *pluginv1.ObserveResponse, r *observe.Replication) { g.react(s, st, r) })
 	})
 	s.wait.Go(func() {
 		var k copyKeeper
-		s.afterEachAnswer(ctx, func(st *pluginv1.ObserveResponse, r *observe.Replication) { k.keep(ctx, s, st, r) })
+		s.observer.AfterEachAnswer(ctx, func(st *pluginv1.ObserveResponse, r *observe.Replication) { k.keep(ctx, s, st, r) })
 	})
-}
-
-// afterEachAnswer calls f whenever a running server that pgvigil manages has answered the observer.
-func (s *Server) afterEachAnswer(ctx context.Context, f func(*pluginv1.ObserveResponse, *observe.Replication)) {
-	var seen *observe.Replication
-	for {
-		last, changed := s.observer.LastSnapshot()
-		r := s.observer.LastReplication()
-		if last != nil && r != nil && r != seen && last.State.GetStatus() == pluginv1.Status_STATUS_RUNNING {
-			seen = r
-			f(last.State, r)
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 // replicationGuard withholds the names of namesakes, and chooses the standbys that consumers wait
@@ -71,7 +54,7 @@ func (g *replicationGuard) react(s *Server, st *pluginv1.ObserveResponse, r *obs
 	if c := s.currentConfig(); g.mustReload && pgconf.HasPgvigilConfig(c) {
 		changed, err := s.changeIntent(c, func(in *pgconf.Intent) { in.Withheld, in.PreferredSlots = withheld, preferred })
 		if err == nil {
-			err = reloadServer(c)
+			err = instance.Reload(c)
 		}
 		if g.mustReload = err != nil; err != nil {
 			s.log.Warn("settings for replication clients could not be changed", "error", err)
@@ -79,7 +62,7 @@ func (g *replicationGuard) react(s *Server, st *pluginv1.ObserveResponse, r *obs
 			s.log.Info("settings for replication clients changed", "withheld_names", withheld, "consumers_wait_for", preferred)
 		}
 	}
-	s.setWarning("namesakes", g.namesakes.warning())
+	s.observer.SetWarning("namesakes", g.namesakes.warning())
 	// A namesake does most harm while the member is away.
 	syncSlots, _ := in.SyncSlots()
 	isAway := func(slot string) bool { _, streams := r.Flushed[slot]; return !streams }

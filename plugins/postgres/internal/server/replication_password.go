@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/initdb"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 )
 
@@ -42,19 +43,19 @@ func (s *Server) rotateReplicationPassword(ctx context.Context, c *config.Config
 	if err != nil || initdb.MatchesPassword(string(known), c.Replication) {
 		return errors.Join(err, rememberFirstPassword(c))
 	}
-	i, err := openSession(ctx, c)
+	i, err := instance.Open(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer i.Close()
-	if _, err := i.conn.Query(ctx, beginRoleChangeSQL); err != nil {
+	if _, err := i.Query(ctx, beginRoleChangeSQL); err != nil {
 		return err
 	}
-	changed, err := setPassword(ctx, i.conn, c, c.Replication)
+	changed, err := setPassword(ctx, i.Conn, c, c.Replication)
 	if err != nil {
 		return err
 	}
-	if _, err := i.conn.Query(ctx, "COMMIT"); err != nil {
+	if _, err := i.Query(ctx, "COMMIT"); err != nil {
 		return err
 	}
 	if changed {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/initdb"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/rewind"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
@@ -50,7 +51,7 @@ func (s *Server) missesMember(st *pluginv1.ObserveResponse) bool {
 func (s *Server) repairReplicationRole(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	i, err := openSession(
+	i, err := instance.Open(
 		ctx,
 		s.currentConfig(),
 	) // use the database in which the members log in, because rights on functions belong to one database
@@ -58,8 +59,8 @@ func (s *Server) repairReplicationRole(ctx context.Context) {
 		return // the next round tries again
 	}
 	defer i.Close()
-	done, err := i.repairReplicationRole(ctx)
-	role := i.c.Replication.Username
+	done, err := repairReplicationRole(ctx, i)
+	role := i.Config.Replication.Username
 	if err != nil {
 		s.log.Warn("replication role could not be checked", "role", role, "error", err)
 		return
@@ -106,9 +107,9 @@ SELECT coalesce(rolpassword, '') FROM pg_authid WHERE rolname = $role`
 
 // repairReplicationRole returns what it changed, without the password. It waits neither for
 // standbys nor for a lock on the roles.
-func (i *instance) repairReplicationRole(ctx context.Context) (done []string, err error) {
-	role := i.c.Replication
-	sets, err := i.conn.Query(ctx, beginRoleChangeSQL+renameSharedRoleSQL(role.Username, "rolreplication"))
+func repairReplicationRole(ctx context.Context, i *instance.Session) (done []string, err error) {
+	role := i.Config.Replication
+	sets, err := i.Query(ctx, beginRoleChangeSQL+renameSharedRoleSQL(role.Username, "rolreplication"))
 	if err != nil {
 		return nil, err
 	}
@@ -116,20 +117,20 @@ func (i *instance) repairReplicationRole(ctx context.Context) (done []string, er
 	missing := strings.NewReplacer("$role", session.QuoteLiteral(role.Username), "$functions",
 		session.RewindFunctionsSQL(), "$temporary", session.MayCreateTemporaryTableSQL("r.oid")).
 		Replace(missingRightsSQL)
-	if sets, err = i.conn.Query(ctx, strings.Join(append(renames, missing), "; ")); err != nil {
+	if sets, err = i.Query(ctx, strings.Join(append(renames, missing), "; ")); err != nil {
 		return nil, err
 	}
 	lacks, passwords := sets[len(sets)-2].FirstColumn(), sets[len(sets)-1]
-	has := map[string]bool{i.c.Superuser.Username: true, i.c.Rewind.Username: true}
+	has := map[string]bool{i.Config.Superuser.Username: true, i.Config.Rewind.Username: true}
 	delete(has, role.Username)
 	if len(passwords) > 0 {
-		has[role.Username] = role.Password == "" || initdb.AllowsRemoteLogin(i.c, passwords[0][0], role)
+		has[role.Username] = role.Password == "" || initdb.AllowsRemoteLogin(i.Config, passwords[0][0], role)
 	}
-	secret, err := initdb.RoleStatements(i.c, has)
+	secret, err := initdb.RoleStatements(i.Config, has)
 	if err != nil {
 		return nil, err
 	}
-	_, err = i.conn.Query(ctx, strings.Join(slices.Concat(lacks, secret, []string{"COMMIT"}), "; "))
+	_, err = i.Query(ctx, strings.Join(slices.Concat(lacks, secret, []string{"COMMIT"}), "; "))
 	done = slices.Concat(renames, lacks)
 	switch {
 	case len(passwords) == 0:

@@ -6,17 +6,18 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 )
 
 // completeSegment repairs the WAL of a standby at rest if necessary. After a change of the
 // timeline, a standby receives some WAL again that it has already replayed. If it is cut off during
 // this time, PostgreSQL cannot be promoted without the repair.
-func (i *instance) completeSegment(ctx context.Context, look replayState) error {
+func completeSegment(ctx context.Context, i *instance.Session, look replayState) error {
 	if look.received == 0 || look.received >= look.replayed {
 		return nil
 	}
-	row, err := i.conn.QueryRow(ctx, "SELECT pg_size_bytes(current_setting('wal_segment_size'))")
+	row, err := i.QueryRow(ctx, "SELECT pg_size_bytes(current_setting('wal_segment_size'))")
 	if err != nil {
 		return err
 	}
@@ -24,6 +25,6 @@ func (i *instance) completeSegment(ctx context.Context, look replayState) error 
 	if err != nil {
 		return err
 	}
-	dir := i.c.WALDir()
+	dir := i.Config.WALDir()
 	return wal.CompleteSegment(dir, size, wal.NewestTimeline(dir, look.replayed, size), look.received, look.replayed)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/observe"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/rewind"
@@ -34,7 +35,7 @@ type Server struct {
 	// loginRefusedSince is the time since which the source has refused every login for a rewind.
 	// Only the long call uses this field.
 	loginRefusedSince time.Time
-	spare             spareSession
+	spare             instance.Spare
 	// testing is locked while a self-test uses tester.
 	testing sync.Mutex
 	tester  selftest.Tester
@@ -56,8 +57,7 @@ type Server struct {
 	logStart       int64
 	adoptedPID     int // the PID of the last server that was found running without the launcher
 	lastRoleRepair roleRepair
-	warnings       map[string]string // by topic
-	delaySuspended time.Time         // when the replay delay was last suspended
+	delaySuspended time.Time // when the replay delay was last suspended
 
 	cancel context.CancelFunc
 	wait   sync.WaitGroup
@@ -65,7 +65,7 @@ type Server struct {
 
 // New allocates a Server.
 func New(log *slog.Logger) *Server {
-	s := &Server{log: log, longCall: make(chan struct{}, 1), warnings: map[string]string{}}
+	s := &Server{log: log, longCall: make(chan struct{}, 1)}
 	s.observer = observe.New(observerSource{s})
 	return s
 }
@@ -155,4 +155,9 @@ func (s *Server) writePasswords() error {
 	s.files.Lock()
 	defer s.files.Unlock()
 	return pgconf.WritePasswords(s.currentConfig())
+}
+
+// AddFindings implements observe.Source.
+func (o observerSource) AddFindings(state *pluginv1.ObserveResponse) {
+	addVerdict(o.Config(), o.Intent().Claim, state)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/observe"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
@@ -40,7 +41,7 @@ func (k *copyKeeper) keep(ctx context.Context, s *Server, st *pluginv1.ObserveRe
 	in, isPrimary := observerSource{s}.Intent(), st.GetRole() == pluginv1.Role_ROLE_PRIMARY
 	if !in.HoldsConsumers || isPrimary && len(r.FailoverSlots) == 0 || !isPrimary && in.Upstream == nil {
 		*k = copyKeeper{}
-		s.setWarning("slot copies", "")
+		s.observer.SetWarning("slot copies", "")
 		return
 	}
 	now := fmt.Sprint(st.GetPostmasterPid(), st.GetUpstream(), r.FailoverSlots, slices.Sorted(maps.Keys(r.Flushed)))
@@ -54,14 +55,14 @@ func (k *copyKeeper) keep(ctx context.Context, s *Server, st *pluginv1.ObserveRe
 	k.checked = r.At
 	ctx, cancel := context.WithTimeout(ctx, copyInterval)
 	defer cancel()
-	i, err := s.connect(ctx, s.currentConfig())
+	i, err := s.spare.Connect(ctx, s.currentConfig())
 	if err != nil {
 		return // the observer reports this
 	}
 	defer i.Close()
 	var warning string
 	if isPrimary {
-		warning, err = i.serveCopies(ctx, in, helps)
+		warning, err = serveCopies(ctx, i, in, helps)
 	} else {
 		warning, err = k.checkCopies(ctx, i, *in.Upstream, len(r.FailoverSlots) > 0)
 	}
@@ -74,20 +75,20 @@ func (k *copyKeeper) report(s *Server, warning string, err error) {
 	switch {
 	case err == nil:
 		k.failingSince = time.Time{}
-		s.setWarning("slot copies", warning)
+		s.observer.SetWarning("slot copies", warning)
 	case k.failingSince.IsZero():
 		k.failingSince = time.Now()
 		s.log.Warn("copies of logical replication slots could not be checked", "error", err)
 	case time.Since(k.failingSince) > copyPatience:
-		s.setWarning("slot copies", "the copies of logical slots cannot be checked, and may not be ready: see the log")
+		s.observer.SetWarning("slot copies", "the copies of logical slots cannot be checked, and may not be ready: see the log")
 	}
 }
 
 // serveCopies returns a warning if the settings of a primary with failover slots do not protect the
 // consumers. With help, it writes the WAL record at which logical slots can advance. PostgreSQL
 // itself does this only every 15 seconds.
-func (i *instance) serveCopies(ctx context.Context, in pgconf.Intent, help bool) (warning string, err error) {
-	row, err := i.conn.QueryRow(ctx, fmt.Sprintf(`SELECT
+func serveCopies(ctx context.Context, i *instance.Session, in pgconf.Intent, help bool) (warning string, err error) {
+	row, err := i.QueryRow(ctx, fmt.Sprintf(`SELECT
  current_setting('sync_replication_slots')::boolean AND current_setting('hot_standby_feedback')::boolean,
  coalesce(sourcefile, '') NOT LIKE '%%/postgresql.auto.conf', CASE WHEN %t THEN pg_log_standby_snapshot() END
  FROM pg_settings WHERE name = 'synchronized_standby_slots'`, help))
@@ -108,24 +109,24 @@ func (i *instance) serveCopies(ctx context.Context, in pgconf.Intent, help bool)
 
 // checkCopies compares the slots of a standby with those of its primary, and returns a warning
 // about what a promotion would lose.
-func (k *copyKeeper) checkCopies(ctx context.Context, i *instance, primary pgconf.Peer, hasSlots bool) (string, error) {
-	row, err := i.conn.QueryRow(ctx, "SELECT current_setting('sync_replication_slots')::boolean")
+func (k *copyKeeper) checkCopies(ctx context.Context, i *instance.Session, primary pgconf.Peer, hasSlots bool) (string, error) {
+	row, err := i.QueryRow(ctx, "SELECT current_setting('sync_replication_slots')::boolean")
 	if err != nil || row[0] != "t" && !hasSlots {
 		k.unready = nil
 		return "", err
 	}
-	here, err := readSlots(ctx, i.conn)
+	here, err := readSlots(ctx, i.Conn)
 	if err != nil {
 		return "", err
 	}
-	there, err := readSlotsOf(ctx, i.c, primary)
+	there, err := readSlotsOf(ctx, i.Config, primary)
 	if err != nil {
 		return "", err
 	}
 	missing := there.namesWhere(func(s replicationSlot) bool { return s.failover && !here.canContinue(s) })
 	k.noteUnready(missing)
 	if len(missing) > 0 && row[0] == "t" {
-		err = i.hastenCopies(ctx, there, k.hasNewUnready())
+		err = hastenCopies(ctx, i, there, k.hasNewUnready())
 	}
 	var warnings []string
 	if only := here.namesWhere(func(s replicationSlot) bool {
@@ -145,17 +146,17 @@ func (k *copyKeeper) checkCopies(ctx context.Context, i *instance, primary pgcon
 // primary, because PostgreSQL copies nothing while such a slot has the name of one on the primary.
 // A slot that the primary lacks stays: it may be the last one. With wake, a reload ends the pause
 // of the process that makes the copies, which lasts up to 30 seconds.
-func (i *instance) hastenCopies(ctx context.Context, primary slotList, wake bool) error {
+func hastenCopies(ctx context.Context, i *instance.Session, primary slotList, wake bool) error {
 	var names []string
 	for _, name := range primary.namesWhere(func(s replicationSlot) bool { return s.failover }) {
 		names = append(names, session.QuoteLiteral(name))
 	}
-	_, err := i.conn.Query(ctx, `SELECT pg_drop_replication_slot(slot_name) FROM pg_get_replication_slots()
+	_, err := i.Query(ctx, `SELECT pg_drop_replication_slot(slot_name) FROM pg_get_replication_slots()
  WHERE failover AND NOT synced AND NOT active AND pg_is_in_recovery() AND slot_name IN (`+strings.Join(names, ", ")+")")
 	if err != nil || !wake {
 		return err
 	}
-	return i.sendReload()
+	return i.SendReload()
 }
 
 func (k *copyKeeper) noteUnready(slots []string) {

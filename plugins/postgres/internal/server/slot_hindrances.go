@@ -10,15 +10,16 @@ import (
 	"sync"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
 // readForeignSlots returns the slots of other programs. Before an adoption, it is not known which
 // physical slots belong to members, so they are all left out.
-func (s *Server) readForeignSlots(ctx context.Context, i *instance) (slotList, error) {
-	slots, err := readSlots(ctx, i.conn)
-	own, isAdopted := observerSource{s}.Intent().Slots, pgconf.HasPgvigilConfig(i.c)
+func (s *Server) readForeignSlots(ctx context.Context, i *instance.Session) (slotList, error) {
+	slots, err := readSlots(ctx, i.Conn)
+	own, isAdopted := observerSource{s}.Intent().Slots, pgconf.HasPgvigilConfig(i.Config)
 	return slices.DeleteFunc(slots, func(r replicationSlot) bool {
 		return !r.logical && (!isAdopted || slices.Contains(own, r.name) || r.name == pgconf.ArchiveSlot)
 	}), err

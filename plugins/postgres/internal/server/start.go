@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/rewind"
@@ -127,9 +128,9 @@ func (s *Server) noteSyncProofOfStart(ctx context.Context, c *config.Config) {
 		return
 	}
 	defer i.Close()
-	v, err := i.readSettings(ctx)
-	if err == nil && v.syncNames == (observerSource{s}).Intent().SyncNamesNow() {
-		err = s.noteSyncProof(ctx, i, v.syncNames, changes)
+	v, err := i.ReadSettings(ctx)
+	if err == nil && v.SyncNames == (observerSource{s}).Intent().SyncNamesNow() {
+		err = s.noteSyncProof(ctx, i, v.SyncNames, changes)
 	}
 	if err != nil {
 		s.log.Warn("synchronous_standby_names may not be in force yet", "error", err)
@@ -227,7 +228,7 @@ func (s *Server) checkStartable(ctx context.Context, c *config.Config) error {
 func waitForLauncherEnd(ctx context.Context, c *config.Config) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, 2*time.Second, refusedErrorf("another launcher still runs"))
 	defer cancel()
-	return pollUntilDone(ctx, 10*time.Millisecond, func() (bool, error) {
+	return instance.Poll(ctx, 10*time.Millisecond, func() (bool, error) {
 		_, there := launch.RunningLauncher(c.DaemonRunDir)
 		return !there, nil
 	})
@@ -336,7 +337,7 @@ func meansDivergence(why string) bool {
 func (s *Server) answersLogin(ctx context.Context, c *config.Config) bool {
 	short, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	i, err := s.connect(short, c)
+	i, err := s.spare.Connect(short, c)
 	if err == nil {
 		i.Close()
 		return true

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/basebackup"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/rewind"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
@@ -41,7 +42,7 @@ func (s *Server) Stop(req *pluginv1.PostgresStopRequest, out stream) error {
 // isPrimaryWithoutStandby reports whether no member is ready to take over from this primary.
 func (s *Server) isPrimaryWithoutStandby() bool {
 	last, _ := s.observer.LastSnapshot()
-	return last != nil && last.State.GetStatus() == pluginv1.Status_STATUS_RUNNING && !last.State.GetClosed() &&
+	return last.IsRunning() && !last.State.GetClosed() &&
 		last.State.GetRole() == pluginv1.Role_ROLE_PRIMARY && len(last.State.GetSenders()) == 0
 }
 
@@ -53,12 +54,12 @@ const consumersLimit = 300 * time.Millisecond
 func (s *Server) logicalConsumers(ctx context.Context) []int {
 	ctx, cancel := context.WithTimeout(ctx, consumersLimit)
 	defer cancel()
-	i, err := s.connect(ctx, s.currentConfig())
+	i, err := s.spare.Connect(ctx, s.currentConfig())
 	if err != nil {
 		return nil
 	}
 	defer i.Close()
-	pids, err := i.queryPIDs(
+	pids, err := i.QueryPIDs(
 		ctx,
 		"SELECT active_pid FROM pg_get_replication_slots() WHERE slot_type = 'logical' AND active_pid IS NOT NULL",
 	)
@@ -122,18 +123,18 @@ const restLimit = 2 * time.Second
 func (s *Server) restsBeforeEndOfWAL(ctx context.Context, c *config.Config) bool {
 	ctx, cancel := context.WithTimeout(ctx, restLimit)
 	defer cancel()
-	i, err := s.connect(ctx, c)
+	i, err := s.spare.Connect(ctx, c)
 	if err != nil {
 		return false
 	}
 	defer i.Close()
-	v, err := i.readSettings(ctx)
+	v, err := i.ReadSettings(ctx)
 	if err != nil {
 		return false
 	}
 	var look replayState
-	err = pollUntilDone(ctx, time.Millisecond, func() (bool, error) {
-		look, err = i.readReplayState(ctx, v.startupPID)
+	err = instance.Poll(ctx, time.Millisecond, func() (bool, error) {
+		look, err = readReplayState(ctx, i, v.StartupPID)
 		return look.atRest || look.replayed >= look.received, err
 	})
 	return err == nil && look.replayed < look.received

@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 )
 
@@ -14,16 +15,16 @@ import (
 // processes are the walsenders, which release the waiting commits, and the checkpointer, which
 // keeps the flag that says whether commits wait at all. The proof includes the
 // synchronized_standby_slots that follows from the value, because both are in one file.
-func (s *Server) proveSyncNames(ctx context.Context, i *instance, change syncChange) error {
+func (s *Server) proveSyncNames(ctx context.Context, i *instance.Session, change syncChange) error {
 	in := observerSource{s}.Intent()
 	names := in.SyncNamesNow()
-	if _, err := i.reloadAllProcesses(ctx, in); err != nil {
+	if _, err := i.ReloadAllProcesses(ctx, in); err != nil {
 		return err
 	}
-	if err := i.waitForWalsenders(ctx, change.before, names); err != nil {
+	if err := waitForWalsenders(ctx, i, change.before, names); err != nil {
 		return err
 	}
-	if err := i.waitForCheckpointer(ctx, change.before, names); err != nil {
+	if err := waitForCheckpointer(ctx, i, change.before, names); err != nil {
 		return err
 	}
 	return s.noteSyncProof(ctx, i, names, change.count)
@@ -31,8 +32,8 @@ func (s *Server) proveSyncNames(ctx context.Context, i *instance, change syncCha
 
 // noteSyncProof notes that a value is in force in all processes, from the server's present write
 // position on.
-func (s *Server) noteSyncProof(ctx context.Context, i *instance, names string, changes uint64) error {
-	row, err := i.conn.QueryRow(
+func (s *Server) noteSyncProof(ctx context.Context, i *instance.Session, names string, changes uint64) error {
+	row, err := i.QueryRow(
 		ctx,
 		"SELECT CASE WHEN pg_is_in_recovery() THEN '0/0' ELSE pg_current_wal_insert_lsn() END",
 	)
@@ -43,7 +44,7 @@ func (s *Server) noteSyncProof(ctx context.Context, i *instance, names string, c
 	if err != nil {
 		return err
 	}
-	k := syncProof{names: names, pid: i.server.PID, startTicks: i.server.StartTicks, barrier: barrier}
+	k := syncProof{names: names, pid: i.Server.PID, startTicks: i.Server.StartTicks, barrier: barrier}
 	if !s.storeSyncProof(k, changes) {
 		return refusedErrorf("synchronous_standby_names was changed meanwhile")
 	}
@@ -55,19 +56,19 @@ func (s *Server) noteSyncProof(ctx context.Context, i *instance, names string, c
 //
 // The end of a CHECKPOINT would not prove this. The checkpointer may find the request between two
 // checks for the signal, and it does not check for the signal during an immediate checkpoint.
-func (i *instance) waitForCheckpointer(ctx context.Context, before *syncProof, names string) error {
+func waitForCheckpointer(ctx context.Context, i *instance.Session, before *syncProof, names string) error {
 	if names == "" || (before != nil && before.names != "") {
 		return nil
 	}
 	var pid []int // the checkpointer lives as long as the server
-	return pollUntilDone(ctx, time.Millisecond/2, func() (done bool, err error) {
+	return instance.Poll(ctx, time.Millisecond/2, func() (done bool, err error) {
 		if len(pid) != 1 {
-			pid, err = i.queryPIDs(ctx, "SELECT pid FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer'")
+			pid, err = i.QueryPIDs(ctx, "SELECT pid FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer'")
 		}
 		if err != nil || len(pid) != 1 {
 			return false, err
 		}
-		waits, err := i.confirmedWaits(ctx, pid)
+		waits, err := i.ConfirmedWaits(ctx, pid)
 		return waits[pid[0]] == "CheckpointerMain" || waits[pid[0]] == "CheckpointWriteDelay", err
 	})
 }

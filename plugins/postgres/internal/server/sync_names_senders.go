@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/syncnames"
 )
 
@@ -32,8 +33,8 @@ type walsender struct {
 	failover bool
 }
 
-func (i *instance) readWalsenders(ctx context.Context) ([]walsender, error) {
-	sets, err := i.conn.Query(ctx, sendersSQL)
+func readWalsenders(ctx context.Context, i *instance.Session) ([]walsender, error) {
+	sets, err := i.Query(ctx, sendersSQL)
 	if err != nil {
 		return nil, err
 	}
@@ -69,23 +70,23 @@ type senderProgress struct {
 // waitForWalsenders waits until no walsender can release a commit by an earlier value, or send WAL
 // to a consumer by an earlier synchronized_standby_slots. A walsender that begins to send later
 // reads the settings first.
-func (i *instance) waitForWalsenders(ctx context.Context, before *syncProof, names string) error {
+func waitForWalsenders(ctx context.Context, i *instance.Session, before *syncProof, names string) error {
 	if names == "" {
 		return nil
 	}
-	senders, err := i.readWalsenders(ctx)
+	senders, err := readWalsenders(ctx, i)
 	if err != nil {
 		return err
 	}
 	p := newSenderProof(before, names, senders)
 	impatient := time.Now().Add(senderPatience)
-	return pollUntilDone(ctx, time.Millisecond/2, func() (bool, error) {
+	return instance.Poll(ctx, time.Millisecond/2, func() (bool, error) {
 		left, err := p.findUnproven(ctx, i, senders)
 		if err == nil && len(left) > 0 && time.Now().After(impatient) {
 			left, err = p.endStuck(ctx, i, left)
 		}
 		if err == nil && len(left) > 0 {
-			senders, err = i.readWalsenders(ctx)
+			senders, err = readWalsenders(ctx, i)
 		}
 		return len(left) == 0, err
 	})
@@ -114,7 +115,7 @@ func (p *senderProof) matters(w walsender) bool {
 
 // findUnproven returns the walsenders for which the proof must still wait. A walsender has read the
 // settings if it advances, or if it sleeps in its main loop.
-func (p *senderProof) findUnproven(ctx context.Context, i *instance, senders []walsender) ([]walsender, error) {
+func (p *senderProof) findUnproven(ctx context.Context, i *instance.Session, senders []walsender) ([]walsender, error) {
 	var left []walsender
 	var pids []int
 	for _, w := range senders {
@@ -129,7 +130,7 @@ func (p *senderProof) findUnproven(ctx context.Context, i *instance, senders []w
 	if len(left) == 0 {
 		return nil, nil
 	}
-	waits, err := i.confirmedWaits(ctx, pids)
+	waits, err := i.ConfirmedWaits(ctx, pids)
 	for pid, wait := range waits {
 		if isSenderMainLoop(wait) {
 			delete(p.pending, pid)
@@ -143,14 +144,13 @@ func (p *senderProof) findUnproven(ctx context.Context, i *instance, senders []w
 //
 // The others can do no harm when they wake up. They read the settings before they get an answer to
 // new WAL. A consumer's walsender is not ended, because it may just be decoding a large transaction.
-func (p *senderProof) endStuck(ctx context.Context, i *instance, stuck []walsender) ([]walsender, error) {
+func (p *senderProof) endStuck(ctx context.Context, i *instance.Session, stuck []walsender) ([]walsender, error) {
 	stuck = slices.DeleteFunc(stuck, func(w walsender) bool { return !w.counts && !p.names.Lists(w.name) })
 	var pids []int
 	for _, w := range stuck {
 		pids = append(pids, w.pid)
 	}
-	_, err := i.conn.Query(ctx,
-		"SELECT pg_terminate_backend(pid) FROM pg_stat_get_wal_senders() WHERE pid = ANY ('{"+joinPIDs(pids)+"}')")
+	err := i.TerminateWalsenders(ctx, pids)
 	if !p.raisesK {
 		return nil, err
 	}

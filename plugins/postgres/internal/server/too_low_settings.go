@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 )
 
@@ -33,28 +34,28 @@ func (s *Server) endIfSettingsTooLow(ctx context.Context) {
 	if err != nil {
 		return // the next round tries again
 	}
-	i, err := s.connect(ctx, c)
+	i, err := s.spare.Connect(ctx, c)
 	if err != nil {
 		return
 	}
 	defer i.Close()
-	low, err := i.settingsBelow(ctx, k.MinimumSettings)
+	low, err := settingsBelow(ctx, i, k.MinimumSettings)
 	if err != nil || len(low) == 0 {
 		return
 	}
 	s.log.Warn("settings are lower than on the primary, and pgvigil ends postgresql for a start with higher settings",
 		"settings", strings.Join(low, ", "))
-	if err := syscall.Kill(i.server.PID, syscall.SIGINT); err != nil {
+	if err := syscall.Kill(i.Server.PID, syscall.SIGINT); err != nil {
 		s.log.Warn("postgresql could not be ended", "error", err)
 	}
 }
 
 // settingsBelow returns the names of the settings that are lower in the running server than least
 // says.
-func (i *instance) settingsBelow(ctx context.Context, least map[string]int) ([]string, error) {
+func settingsBelow(ctx context.Context, i *instance.Session, least map[string]int) ([]string, error) {
 	var low []string
 	for name, value := range least {
-		row, err := i.conn.QueryRow(ctx, "SELECT current_setting("+session.QuoteLiteral(name)+")::int < "+strconv.Itoa(value))
+		row, err := i.QueryRow(ctx, "SELECT current_setting("+session.QuoteLiteral(name)+")::int < "+strconv.Itoa(value))
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -21,10 +22,10 @@ const mostNames = 50
 
 // findUnloggedTables names the unlogged tables of each database. Standbys do not have their rows,
 // and PostgreSQL empties them when it starts as a standby, as it always does under pgvigil.
-func (i *instance) findUnloggedTables(ctx context.Context, databases session.Rows) (out []*pluginv1.Hindrance) {
+func findUnloggedTables(ctx context.Context, i *instance.Session, databases session.Rows) (out []*pluginv1.Hindrance) {
 	var unexamined []string
 	for _, row := range databases {
-		tables, err := i.readUnloggedTables(ctx, row[0])
+		tables, err := readUnloggedTables(ctx, i, row[0])
 		if err != nil {
 			unexamined = append(unexamined, row[0])
 		} else if len(tables) > 0 {
@@ -41,8 +42,8 @@ func (i *instance) findUnloggedTables(ctx context.Context, databases session.Row
 	return out
 }
 
-func (i *instance) readUnloggedTables(ctx context.Context, database string) ([]string, error) {
-	conn, err := session.ConnectDatabase(ctx, i.c, i.server.Address, database)
+func readUnloggedTables(ctx context.Context, i *instance.Session, database string) ([]string, error) {
+	conn, err := session.ConnectDatabase(ctx, i.Config, i.Server.Address, database)
 	if err != nil {
 		return nil, err
 	}

@@ -52,11 +52,11 @@ func (s *Server) keepWAL(ctx context.Context) {
 		if now != current {
 			current, keeper, due = now, newWALKeeper(now.role), time.Time{}
 			for _, topic := range []string{archiverTopic, archiveGapTopic, keptWALTopic} {
-				s.setWarning(topic, "")
+				s.observer.SetWarning(topic, "")
 			}
 		}
 		var timer <-chan time.Time
-		if keeper != nil && last.State.GetStatus() == pluginv1.Status_STATUS_RUNNING {
+		if keeper != nil && last.IsRunning() {
 			if !time.Now().Before(due) {
 				pause, err := keeper.runRound(ctx, s)
 				if err != nil && err.Error() != lastError && ctx.Err() == nil {
@@ -87,18 +87,6 @@ func newWALKeeper(role pluginv1.Role) walKeeper {
 	}
 }
 
-// withSession calls f with a session on the running server, for a short time. If the server accepts
-// no session, withSession does nothing: the observer reports that.
-func (s *Server) withSession(ctx context.Context, f func(context.Context, *instance) error) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	if i, err := s.connect(ctx, s.currentConfig()); err == nil {
-		defer i.Close()
-		return f(ctx, i)
-	}
-	return nil
-}
-
 // walDirectory describes pg_wal with the newest timeline that the server can reach. It also returns
 // the content of pg_control.
 func walDirectory(ctx context.Context, c *config.Config) (archive.Directory, datadir.Control, error) {
@@ -124,7 +112,7 @@ func (s *Server) inheritArchiving(ctx context.Context, c *config.Config) {
 		err = d.Inherit(archive.LoadProgress(c), reservation)
 	}
 	if err != nil && archive.LoadProgress(c).IsKnown() {
-		s.setWarning(inheritedTopic, "the WAL archive may have a gap from before the last promotion: "+
+		s.observer.SetWarning(inheritedTopic, "the WAL archive may have a gap from before the last promotion: "+
 			"make a new base backup, then restart pgvigil here")
 	}
 	if err != nil {

@@ -221,3 +221,9 @@ func (c *Conn) LacksWAL(ctx context.Context, from string, timeline uint32) (bool
 		}
 	}
 }
+
+// IsRecovering reports whether the server is a standby.
+func (c *Conn) IsRecovering(ctx context.Context) (bool, error) {
+	row, err := c.QueryRow(ctx, "SELECT pg_is_in_recovery()")
+	return err == nil && row[0] == "t", err
+}

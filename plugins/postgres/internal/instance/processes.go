@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package instance
 
 import (
 	"context"
@@ -10,15 +10,15 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 )
 
-// confirmedWaits returns what processes of the server wait for. The result does not include
+// ConfirmedWaits returns what processes of the server wait for. The result does not include
 // processes that woke up in the meantime, and processes that had not handled every earlier SIGHUP.
 //
 // PostgreSQL's main loops check for the signal between two waits. A signal that comes after this
 // check ends the wait at once. So a process that is in the wait of its main loop works with the
 // settings that the signal was about.
-func (i *instance) confirmedWaits(ctx context.Context, pids []int) (map[int]string, error) {
-	first := readSleepStates(pids)
-	sets, err := i.conn.Query(
+func (i *Session) ConfirmedWaits(ctx context.Context, pids []int) (map[int]string, error) {
+	first := ReadSleepStates(pids)
+	sets, err := i.Query(
 		ctx,
 		// With NULL as its argument, the function takes a time that grows with the square of the
 		// number of sessions. The processes would wake up meanwhile.
@@ -28,7 +28,7 @@ func (i *instance) confirmedWaits(ctx context.Context, pids []int) (map[int]stri
 	if err != nil {
 		return nil, err
 	}
-	second := readSleepStates(pids)
+	second := ReadSleepStates(pids)
 	out := map[int]string{}
 	for _, row := range sets[0] {
 		pid, err := strconv.Atoi(row[0])
@@ -42,9 +42,9 @@ func (i *instance) confirmedWaits(ctx context.Context, pids []int) (map[int]stri
 	return out, nil
 }
 
-// readSleepStates reads the sleep states of processes. A process that cannot be read is left out,
+// ReadSleepStates reads the sleep states of processes. A process that cannot be read is left out,
 // so it counts as not asleep.
-func readSleepStates(pids []int) map[int]process.SleepState {
+func ReadSleepStates(pids []int) map[int]process.SleepState {
 	out := map[int]process.SleepState{}
 	for _, pid := range pids {
 		if n, err := process.ReadSleepState(pid); err == nil {
@@ -63,9 +63,9 @@ func joinPIDs(pids []int) string {
 	return strings.Join(out, ",")
 }
 
-// queryPIDs runs a query that returns PIDs.
-func (i *instance) queryPIDs(ctx context.Context, sql string) ([]int, error) {
-	sets, err := i.conn.Query(ctx, sql)
+// QueryPIDs runs a query that returns PIDs.
+func (i *Session) QueryPIDs(ctx context.Context, sql string) ([]int, error) {
+	sets, err := i.Query(ctx, sql)
 	if err != nil {
 		return nil, err
 	}
@@ -78,4 +78,10 @@ func (i *instance) queryPIDs(ctx context.Context, sql string) ([]int, error) {
 		out = append(out, pid)
 	}
 	return out, nil
+}
+
+// TerminateWalsenders tells walsenders to end, and does not wait for them.
+func (i *Session) TerminateWalsenders(ctx context.Context, pids []int) error {
+	_, err := i.Query(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_get_wal_senders() WHERE pid = ANY ('{"+joinPIDs(pids)+"}')")
+	return err
 }
