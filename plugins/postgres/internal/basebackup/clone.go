@@ -14,6 +14,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 )
 
 // Report receives the progress of a copy: the phase, the bytes done, and all bytes. A number is 0
@@ -131,10 +132,7 @@ func prepareStandby(c *config.Config, dir string) error {
 			return fmt.Errorf("copy: %w", err)
 		}
 	}
-	if _, err := pgconf.WriteConfigFiles(c, dir, pgconf.Intent{}); err != nil {
-		return err
-	}
-	if err := pgconf.SetStandby(c, dir); err != nil {
+	if err := settings.PrepareStandby(c, dir); err != nil {
 		return err
 	}
 	return datadir.Labelled.Set(c, dir)

@@ -16,8 +16,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 )
 
 // Run creates the data directory of a new cluster. The directory gets its final name only when it
@@ -46,10 +46,7 @@ func Run(ctx context.Context, c *config.Config, phase func(string)) error {
 			return err
 		}
 	}
-	if _, err := pgconf.WriteConfigFiles(c, dir, pgconf.Intent{}); err != nil {
-		return err
-	}
-	if err := pgconf.SetStandby(c, dir); err != nil {
+	if err := settings.PrepareStandby(c, dir); err != nil {
 		return err
 	}
 	return datadir.InstallDir(c, dir, "")

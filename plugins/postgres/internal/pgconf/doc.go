@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package pgconf writes the files that PostgreSQL reads: postgresql.conf, pg_hba.conf,
-// pg_ident.conf, standby.signal and the password file. It also keeps postgresql.auto.conf from
-// overruling them.
+// Package pgconf knows the formats of the files that PostgreSQL reads: postgresql.conf,
+// postgresql.auto.conf, pg_hba.conf, pg_ident.conf and the password file. Only package settings
+// calls the functions that write them.
 package pgconf

@@ -175,25 +175,3 @@ func withoutManaged(c *config.Config, text string) string {
 	}
 	return b.String()
 }
-
-// SetStandby makes PostgreSQL start as a standby in a data directory, whatever it was before.
-func SetStandby(c *config.Config, dir string) error {
-	if err := RemoveIfExists(filepath.Join(dir, "recovery.signal")); err != nil {
-		return err
-	}
-	path := filepath.Join(dir, "standby.signal")
-	if _, err := os.Stat(path); err == nil {
-		return nil
-	}
-	_, err := WriteFile(c.OS, path, nil)
-	return err
-}
-
-// ClearStandby makes PostgreSQL start without standby mode in a data directory. Single-user mode
-// needs that.
-func ClearStandby(dir string) error {
-	if err := RemoveIfExists(filepath.Join(dir, "recovery.signal")); err != nil {
-		return err
-	}
-	return RemoveIfExists(filepath.Join(dir, "standby.signal"))
-}

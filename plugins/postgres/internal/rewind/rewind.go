@@ -18,6 +18,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 )
 
@@ -195,9 +196,7 @@ func (r *rewindJob) performRewind(ctx context.Context) error {
 			return err
 		}
 	}
-	withArchive := r.peer // pg_rewind may need this member's own older WAL from there
-	withArchive.StreamOnly = false
-	if _, err := pgconf.WriteConfigFiles(r.c, r.c.DataDir, pgconf.Intent{Upstream: &withArchive}); err != nil {
+	if err := settings.PrepareRewind(r.c, r.peer); err != nil {
 		return err
 	}
 	if err := r.tryDryRun(ctx); err != nil {
@@ -215,14 +214,14 @@ func (r *rewindJob) replayLocalWAL(ctx context.Context) error {
 	if _, err := datadir.RemoveUnfinishedSegments(r.c.DataDir, r.local.control); err != nil {
 		return err
 	}
-	if err := pgconf.ClearStandby(r.c.DataDir); err != nil {
+	if err := settings.ClearStandby(r.c.DataDir); err != nil {
 		return err
 	}
 	err := r.runSingleUser(ctx)
 	if err != nil && ctx.Err() == nil { // a library may not work in single-user mode
 		err = errors.Join(datadir.RemoveStaleLockFiles(r.c), r.runSingleUser(ctx, "-c", "shared_preload_libraries="))
 	}
-	if again := pgconf.SetStandby(r.c, r.c.DataDir); err == nil {
+	if again := settings.SetStandby(r.c, r.c.DataDir); err == nil {
 		err = again
 	}
 	if err != nil {
@@ -316,10 +315,7 @@ func (r *rewindJob) rewindCommand(option string) *exec.Cmd {
 // of this member. At the end it removes the mark Rewinding.
 func (r *rewindJob) finishRewind(ctx context.Context) error {
 	r.report("settling", 0, 0, "")
-	if _, err := pgconf.WriteConfigFiles(r.c, r.c.DataDir, pgconf.Intent{}); err != nil {
-		return err
-	}
-	if err := pgconf.SetStandby(r.c, r.c.DataDir); err != nil {
+	if err := settings.PrepareStandby(r.c, r.c.DataDir); err != nil {
 		return err
 	}
 	if err := r.removeAbandonedSegments(ctx); err != nil {

@@ -5,17 +5,16 @@ package server
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/initdb"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
+	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
 // adoptServer prepares a server that somebody else started, before its files are changed for the
@@ -30,21 +29,10 @@ func (s *Server) adoptServer(ctx context.Context, i *instance.Session) error {
 	if err != nil {
 		return err
 	}
-	elsewhere := !sameFile(row[0], filepath.Join(i.Config.DataDir, "postgresql.conf"))
-	if elsewhere || !pgconf.HasPgvigilConfig(i.Config) {
-		if err := keepFoundSettings(ctx, i, row[1], row[2]); err != nil {
-			return err
-		}
-		if err := s.recheckSite(ctx); err != nil {
-			return err
-		}
+	if err := s.settings.Adopt(ctx, i, row[0], row[1], row[2]); err != nil {
+		return err
 	}
-	if (observerSource{s}).Intent().ConfigElsewhere != elsewhere {
-		if _, err := s.changeIntent(i.Config, func(in *pgconf.Intent) { in.ConfigElsewhere = elsewhere }); err != nil {
-			return err
-		}
-	}
-	fresh := s.noteAdopted(i.Server.PID)
+	fresh := s.adoptedPID.Swap(int64(i.Server.PID)) != int64(i.Server.PID)
 	if fresh {
 		s.log.Warn("postgresql adopted without a launcher: "+
 			"there is no deadman until the next start", "pid", i.Server.PID, "config_file", row[0], "unit", process.SystemdUnit(i.Server.PID))
@@ -53,52 +41,6 @@ func (s *Server) adoptServer(ctx context.Context, i *instance.Session) error {
 		return nil
 	}
 	return s.createMissingRoles(ctx, i, fresh)
-}
-
-// noteAdopted remembers a server that runs without the launcher, and reports whether the server is
-// a new one.
-func (s *Server) noteAdopted(pid int) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	fresh := s.adoptedPID != pid
-	s.adoptedPID = pid
-	return fresh
-}
-
-func sameFile(a, b string) bool {
-	x, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	y, err := os.Stat(b)
-	return err == nil && os.SameFile(x, y)
-}
-
-// keepFoundSettings keeps the settings of the server's files and of its command line, and its
-// pg_hba.conf and pg_ident.conf. Settings that a cluster cannot work with are left out.
-func keepFoundSettings(ctx context.Context, i *instance.Session, hbaFile, identFile string) error {
-	found, err := foundSettings(ctx, i)
-	if err != nil {
-		return err
-	}
-	return pgconf.AdoptSettings(i.Config, found, hbaFile, identFile)
-}
-
-// foundSettings returns the settings of the server's files and of its command line, without those
-// that a cluster cannot work with.
-func foundSettings(ctx context.Context, i *instance.Session) (found []pgconf.Setting, err error) {
-	sets, err := i.Query(ctx, `SELECT name, setting FROM pg_file_settings
- WHERE error IS NULL AND sourcefile NOT LIKE '%/postgresql.auto.conf' ORDER BY seqno;
-SELECT name, current_setting(name) FROM pg_settings WHERE source = 'command line'`)
-	if err != nil {
-		return nil, err
-	}
-	for _, row := range append(sets[0], sets[1]...) {
-		if config.WhyUnworkable(row[0], row[1]) == "" {
-			found = append(found, pgconf.Setting{Name: row[0], Value: row[1]})
-		}
-	}
-	return found, nil
 }
 
 // createMissingRoles creates missing roles and passwords. It does not change what a role already
@@ -144,4 +86,25 @@ func (s *Server) createMissingRoles(ctx context.Context, i *instance.Session, te
 	}
 	s.log.Info("missing roles and passwords created", "statements", len(sql))
 	return nil
+}
+
+// PreviewAdoption implements the service.
+func (s *Server) PreviewAdoption(
+	ctx context.Context,
+	_ *pluginv1.PreviewAdoptionRequest,
+) (*pluginv1.PreviewAdoptionResponse, error) {
+	c := s.settings.Config()
+	i, err := instance.Open(ctx, c)
+	if session.IsRefusal(err) {
+		return &pluginv1.PreviewAdoptionResponse{
+			LoginProblem:    err.Error(),
+			MissingHbaLines: []string{"local all " + c.Superuser.Username + " peer"},
+		}, nil
+	}
+	if err != nil {
+		return nil, toStatus(err)
+	}
+	defer i.Close()
+	out, err := settings.PreviewAdoption(ctx, i)
+	return out, toStatus(err)
 }

@@ -80,11 +80,11 @@ func readArchiverState(ctx context.Context, i *instance.Session) (archiverState,
 }
 
 func (w *archiverWatch) runRound(ctx context.Context, s *Server) (time.Duration, error) {
-	if in := (observerSource{s}).Intent(); in.CommitsBlocked || in.StandbysKeptOut {
+	if in := s.settings.Intent(); in.CommitsBlocked || in.StandbysKeptOut {
 		return inheritedInterval, nil // the promotion is not finished
 	}
 	var now *archiverState
-	err := s.spare.Use(ctx, s.currentConfig(), func(ctx context.Context, i *instance.Session) (err error) {
+	err := s.spare.Use(ctx, s.settings.Config(), func(ctx context.Context, i *instance.Session) (err error) {
 		now, err = w.noteProgress(ctx, s, i)
 		return err
 	})
@@ -100,7 +100,7 @@ func (w *archiverWatch) runRound(ctx context.Context, s *Server) (time.Duration,
 	case !now.enabled:
 		return keepWALInterval, err
 	}
-	w.queue.Lookup = archive.LookupByRestoreCommand(s.currentConfig())
+	w.queue.Lookup = archive.LookupByRestoreCommand(s.settings.Config())
 	state, stepErr := w.queue.Step(ctx, now.Statistics, time.Now())
 	s.observer.SetWarning(archiverTopic, w.describeTrouble(*now, state))
 	err = errors.Join(err, stepErr, w.prompt(ctx, s, *now, state), w.reportGap(ctx, s))
@@ -155,7 +155,7 @@ func (w *archiverWatch) prompt(ctx context.Context, s *Server, now archiverState
 	if !state.Changed && !state.NeedsNewFile && !switchFirst {
 		return nil
 	}
-	return s.spare.Use(ctx, s.currentConfig(), func(ctx context.Context, i *instance.Session) error {
+	return s.spare.Use(ctx, s.settings.Config(), func(ctx context.Context, i *instance.Session) error {
 		if !state.NeedsNewFile && !switchFirst {
 			return wakeArchiver(i.Server.PID)
 		}

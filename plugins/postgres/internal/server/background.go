@@ -5,12 +5,12 @@ package server
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -56,7 +56,7 @@ func (b *backgroundTasks) runDueTasks(ctx context.Context, s *Server, st *plugin
 	if st.GetRole() == pluginv1.Role_ROLE_PRIMARY && st.GetPostmasterPid() != b.primaryPID {
 		b.primaryPID = st.GetPostmasterPid()
 		s.markPrimary()
-		if err := s.confirmByFork(s.currentConfig()); err != nil { // the call may have ended before the promotion
+		if err := s.confirmByFork(s.settings.Config()); err != nil { // the call may have ended before the promotion
 			s.log.Warn("standbys are not let in", "error", err)
 		}
 		if !st.GetCheckpointed() { // also if the plugin was restarted after the promotion
@@ -70,7 +70,10 @@ func (b *backgroundTasks) runDueTasks(ctx context.Context, s *Server, st *plugin
 	}
 	b.delay.suspendIfNeeded(ctx, s, st)
 	if st.GetRole() == pluginv1.Role_ROLE_STANDBY {
-		b.runStandbyTasks(s, st)
+		if st.GetUpstream() != "" {
+			s.settings.KeepDetached()
+		}
+		s.settings.RestoreStandbySignal()
 	}
 	if st.GetReplayPaused() && time.Since(b.settingsCompared) > lowSettingsInterval {
 		b.settingsCompared = time.Now()
@@ -78,47 +81,18 @@ func (b *backgroundTasks) runDueTasks(ctx context.Context, s *Server, st *plugin
 	}
 }
 
-// runStandbyTasks keeps a detached standby detached, and maintains its files.
-func (b *backgroundTasks) runStandbyTasks(s *Server, st *pluginv1.ObserveResponse) {
-	if st.GetUpstream() != "" && s.isDetached() {
-		s.keepDetached()
-	}
-	s.restoreStandbySignal()
-}
-
-// isDetached reports whether pgvigil wants no upstream for the standby. A standby that pgvigil has
-// not taken over yet keeps the upstream that it has.
-func (s *Server) isDetached() bool {
-	return (observerSource{s}).Intent().Upstream == nil && pgconf.HasPgvigilConfig(s.currentConfig())
-}
-
 func (s *Server) limitLog() {
-	if err := launch.LimitLog(s.currentConfig(), launch.LogLimit); err != nil {
+	if err := launch.LimitLog(s.settings.Config(), launch.LogLimit); err != nil {
 		s.log.Warn("log of postgresql could not be shortened", "error", err)
 	}
-}
-
-// keepDetached removes the upstream that somebody else gave to a detached standby with ALTER
-// SYSTEM. Meanwhile the supervisor has seen this upstream, too.
-func (s *Server) keepDetached() {
-	c := s.currentConfig()
-	changed, err := s.changeIntent(c, func(*pgconf.Intent) {})
-	if err == nil && changed {
-		s.log.Warn("somebody set primary_conninfo of a detached standby, and pgvigil removes the setting")
-		err = instance.Reload(c)
-	}
-	if err != nil {
-		s.log.Warn("standby could not be kept detached", "error", err)
-	}
-	s.observer.Wake()
 }
 
 // markPrimary marks the data directory as that of a primary. It also removes the mark for a
 // backup_label of a clone or a rewind, because PostgreSQL has used that file by then.
 func (s *Server) markPrimary() {
 	err := errors.Join(
-		datadir.Promoted.Set(s.currentConfig(), s.currentConfig().DataDir),
-		datadir.Labelled.Clear(s.currentConfig()),
+		datadir.Promoted.Set(s.settings.Config(), s.settings.Config().DataDir),
+		datadir.Labelled.Clear(s.settings.Config()),
 	)
 	if err != nil {
 		s.log.Warn("data directory not marked as that of a primary", "error", err)
@@ -126,8 +100,31 @@ func (s *Server) markPrimary() {
 }
 
 func (s *Server) checkpointAfterPromotion(ctx context.Context) {
-	if err := runCheckpoint(ctx, s.currentConfig()); err != nil {
+	if err := runCheckpoint(ctx, s.settings.Config()); err != nil {
 		s.log.Warn("checkpoint after the promotion failed", "error", err)
 	}
 	s.observer.Wake()
+}
+
+// autoConfWatch watches postgresql.auto.conf, which others write. If PostgreSQL refuses one line of
+// that file, no other setting comes into force either, not even pgvigil's own.
+type autoConfWatch struct {
+	checkedVersion time.Time
+	busy           atomic.Bool
+}
+
+// checkIfChanged starts a check in the background if the file has changed since the last check.
+func (w *autoConfWatch) checkIfChanged(ctx context.Context, s *Server) {
+	c := s.settings.Config()
+	version := settings.AutoConfTime(c)
+	if version.IsZero() || version.Equal(w.checkedVersion) || !w.busy.CompareAndSwap(false, true) {
+		return
+	}
+	w.checkedVersion = version
+	s.wait.Go(func() {
+		defer w.busy.Store(false)
+		if err := s.settings.CheckAutoConf(ctx, c); err != nil {
+			s.log.Warn("postgresql.auto.conf could not be tested", "error", err)
+		}
+	})
 }

@@ -36,7 +36,7 @@ func (s *Server) prepareToOpen(ctx context.Context, i *instance.Session, req *pl
 // call has ended, and the standby may open at any moment. On a primary, this function first ends
 // the walsenders that are the reason for the block.
 func (s *Server) mustBlockCommits(ctx context.Context, i *instance.Session, now instance.Settings, requested bool) (bool, error) {
-	blocked := observerSource{s}.Intent().CommitsBlocked
+	blocked := s.settings.Intent().CommitsBlocked
 	if now.Recovering {
 		return blocked || requested, nil
 	}

@@ -18,7 +18,7 @@ import (
 // Bootstrap implements the service.
 func (s *Server) Bootstrap(req *pluginv1.BootstrapRequest, out stream) error {
 	return s.runLong(out, func(ctx context.Context, p *progress) error {
-		c := s.currentConfig()
+		c := s.settings.Config()
 		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
 			return err
 		}
@@ -43,7 +43,7 @@ func (s *Server) Clone(req *pluginv1.CloneRequest, out stream) error {
 		return err
 	}
 	return s.runLong(out, func(ctx context.Context, p *progress) error {
-		c := s.currentConfig()
+		c := s.settings.Config()
 		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func (s *Server) Clone(req *pluginv1.CloneRequest, out stream) error {
 			return err
 		}
 		report := limitReports(func(phase string, done, total uint64) { p.setProgress(phase, done, total, "") })
-		return s.keepingCertificates(c, func(pgconf.HostCertificates) error {
+		return s.settings.KeepingCertificates(c, func(pgconf.HostCertificates) error {
 			return basebackup.Run(ctx, c, source, req.GetReplace(), report)
 		})
 	})

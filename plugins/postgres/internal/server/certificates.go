@@ -19,7 +19,7 @@ type certificateWatch struct {
 }
 
 func (w *certificateWatch) reloadIfChanged(s *Server) {
-	c := s.currentConfig()
+	c := s.settings.Config()
 	version := certificateVersion(c)
 	if version == w.loadedVersion {
 		return

@@ -31,7 +31,7 @@ const checkpointPatience = time.Minute
 // checkpointWithProgress runs a checkpoint, and counts what the checkpointer does as progress. The
 // work of sessions does not count, because it continues while the checkpointer hangs.
 func (s *Server) checkpointWithProgress(ctx context.Context) error {
-	i, err := instance.Open(ctx, s.currentConfig())
+	i, err := instance.Open(ctx, s.settings.Config())
 	if err != nil {
 		return err
 	}

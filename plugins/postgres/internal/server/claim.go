@@ -46,7 +46,7 @@ func (s *Server) confirmByReplay(ctx context.Context, i *instance.Session, req *
 		}
 		claim.NewTimeline, claim.Verdict = nextTimeline(i.Config, req.GetMinTimeline()), pgconf.Confirmed
 	}
-	_, err := s.changeIntent(i.Config, func(in *pgconf.Intent) { in.Claim = claim })
+	_, err := s.settings.Change(i.Config, func(in *pgconf.Intent) { in.Claim = claim })
 	return errors.Join(err, s.letStandbysIn(i.Config))
 }
 
@@ -92,7 +92,7 @@ func (s *Server) checkReach(ctx context.Context, c *config.Config, claim *pgconf
 func (s *Server) noteFellShort(c *config.Config, claim pgconf.Claim, end wal.LSN) error {
 	claim.Verdict = pgconf.FellShort
 	s.log.Error("postgresql replays less wal than this member was elected with", "claimed", claim.LSN, "replayed", end)
-	if _, err := s.changeIntent(c, func(in *pgconf.Intent) { in.Claim = &claim }); err != nil {
+	if _, err := s.settings.Change(c, func(in *pgconf.Intent) { in.Claim = &claim }); err != nil {
 		return err
 	}
 	return status.Errorf(codes.OutOfRange, "PostgreSQL replays the WAL only up to %s, not up to %s", end, claim.LSN)
@@ -101,7 +101,7 @@ func (s *Server) noteFellShort(c *config.Config, claim pgconf.Claim, end wal.LSN
 // noteUnconfirmedClaim stores the claim for a promotion without a session, which keeps clients out.
 // end is where the complete records end in the files.
 func (s *Server) noteUnconfirmedClaim(ctx context.Context, c *config.Config, req *pluginv1.PromoteRequest, end wal.LSN) error {
-	claim, before := claimOf(req), observerSource{s}.Intent().Claim
+	claim, before := claimOf(req), s.settings.Intent().Claim
 	if claim != nil && before != nil && before.LSN == claim.LSN && before.NewTimeline > req.GetMinTimeline() {
 		return nil // an earlier call has begun this promotion
 	}
@@ -114,16 +114,13 @@ func (s *Server) noteUnconfirmedClaim(ctx context.Context, c *config.Config, req
 		}
 		claim.NewTimeline = nextTimeline(c, req.GetMinTimeline())
 	}
-	if _, err := s.changeIntent(c, func(in *pgconf.Intent) { in.Claim = claim }); err != nil {
-		return err
-	}
-	return instance.Reload(c)
+	return s.settings.ChangeAndReload(c, func(in *pgconf.Intent) { in.Claim = claim })
 }
 
 // confirmByFork checks where the timeline of a new primary begins. If the claim holds, it lets the
 // standbys in. Otherwise it returns OUT_OF_RANGE.
 func (s *Server) confirmByFork(c *config.Config) error {
-	claim := observerSource{s}.Intent().Claim
+	claim := s.settings.Intent().Claim
 	fork, forked := findFork(c, claim)
 	switch {
 	case forked && fork < claim.LastRecordEnd:
@@ -131,7 +128,7 @@ func (s *Server) confirmByFork(c *config.Config) error {
 	case forked && claim.Verdict == "":
 		confirmed := *claim
 		confirmed.Verdict = pgconf.Confirmed
-		_, err := s.changeIntent(c, func(in *pgconf.Intent) { in.Claim, in.StandbysKeptOut = &confirmed, false })
+		_, err := s.settings.Change(c, func(in *pgconf.Intent) { in.Claim, in.StandbysKeptOut = &confirmed, false })
 		return errors.Join(err, instance.Reload(c))
 	}
 	return s.letStandbysIn(c)
@@ -141,20 +138,14 @@ func (s *Server) confirmByFork(c *config.Config) error {
 // others follow it at once. They stream a segment from its beginning, and so would overwrite their
 // own copy of a page that is damaged here.
 func (s *Server) keepStandbysOut(c *config.Config) error {
-	if _, err := s.changeIntent(c, func(in *pgconf.Intent) { in.StandbysKeptOut = true }); err != nil {
-		return err
-	}
-	return instance.Reload(c)
+	return s.settings.ChangeAndReload(c, func(in *pgconf.Intent) { in.StandbysKeptOut = true })
 }
 
 func (s *Server) letStandbysIn(c *config.Config) error {
-	if !(observerSource{s}).Intent().StandbysKeptOut {
+	if !s.settings.Intent().StandbysKeptOut {
 		return nil
 	}
-	if _, err := s.changeIntent(c, func(in *pgconf.Intent) { in.StandbysKeptOut = false }); err != nil {
-		return err
-	}
-	return instance.Reload(c)
+	return s.settings.ChangeAndReload(c, func(in *pgconf.Intent) { in.StandbysKeptOut = false })
 }
 
 // findFork returns the position at which the new timeline leaves the history of the claim. It

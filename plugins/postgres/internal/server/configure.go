@@ -8,7 +8,6 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/sdk"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -20,12 +19,7 @@ func (s *Server) Validate(ctx context.Context, in sdk.Config) []*pluginv1.Diagno
 		return found
 	}
 	found = append(found, plainPasswordWarnings(ctx, c)...)
-	site, err := s.checkSite(ctx, c, true)
-	if err != nil {
-		return append(found, sdk.Warnf(sdk.Path("data_dir"), "files of the data directory cannot be read", "%v.", err))
-	}
-	found = append(found, delayWarnings(c, site)...)
-	return append(found, refusalWarnings(c, site)...)
+	return append(found, s.settings.Validate(ctx, c)...)
 }
 
 // Configure puts a configuration into force. The first call also starts the observation. The files
@@ -37,12 +31,10 @@ func (s *Server) Configure(ctx context.Context, in sdk.Config) []*pluginv1.Diagn
 		return found
 	}
 	if in.Examine {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.config = c
+		s.settings.UseUnchecked(c)
 		return found
 	}
-	before := s.currentConfig()
+	before := s.settings.Config()
 	if before != nil && (before.DataDir != c.DataDir || before.StateDir != c.StateDir) {
 		return append(
 			found,
@@ -59,23 +51,23 @@ func (s *Server) Configure(ctx context.Context, in sdk.Config) []*pluginv1.Diagn
 	if err := grantDirectoryAccess(c); err != nil {
 		return append(found, sdk.Errorf(nil, "directories cannot be used", "%v.", err))
 	}
-	if err := pgconf.WritePasswords(c); err != nil {
+	if err := s.settings.WritePasswords(c); err != nil {
 		return append(found, sdk.Errorf(sdk.Path("pgpass"), "password file cannot be written", "%v.", err))
 	}
 	if before == nil {
 		if d := s.loadState(c); d != nil {
 			return append(found, d)
 		}
-		if err := s.restoreCertificates(c); err != nil {
+		if err := s.settings.RestoreCertificates(c); err != nil {
 			s.log.Warn("own certificates not restored; the next start tries again", "error", err)
 		}
 	}
-	if err := s.useConfig(ctx, c); err != nil {
+	if err := s.settings.UseConfig(ctx, c); err != nil {
 		return append(found, sdk.Errorf(nil, "settings cannot be read or stored", "%v.", err))
 	}
 	// Before the new configuration was in force, another call may have written the former passwords
 	// again.
-	if err := s.writePasswords(); err != nil {
+	if err := s.settings.WritePasswords(c); err != nil {
 		return append(found, sdk.Errorf(sdk.Path("pgpass"), "password file cannot be written", "%v.", err))
 	}
 	s.spare.Close()
@@ -89,10 +81,9 @@ func (s *Server) Configure(ctx context.Context, in sdk.Config) []*pluginv1.Diagn
 // loadState loads the state that earlier processes of the plugin stored.
 func (s *Server) loadState(c *config.Config) *pluginv1.Diagnostic {
 	epochs, err := sdk.OpenEpochs(c.StatePath("epoch"))
-	if err != nil {
-		return sdk.Errorf(nil, "state cannot be read", "%v.", err)
+	if err == nil {
+		err = s.settings.Load(c)
 	}
-	in, err := pgconf.LoadIntent(c)
 	if err != nil {
 		return sdk.Errorf(nil, "state cannot be read", "%v.", err)
 	}
@@ -100,9 +91,8 @@ func (s *Server) loadState(c *config.Config) *pluginv1.Diagnostic {
 		s.log.Warn("a change of the replication password may go unnoticed", "error", err)
 	}
 	s.mu.Lock()
-	s.epochs, s.intent, s.detachedStart = epochs, in, loadDetachedStart(c)
+	s.epochs = epochs
 	s.mu.Unlock()
-	s.noteSyncProofOfDetachedStart(c, 0)
 	return nil
 }
 
@@ -112,7 +102,7 @@ func (s *Server) startBackground() {
 	s.cancel = cancel
 	s.wait.Go(func() { s.observer.Run(ctx) })
 	s.wait.Go(func() { s.runBackgroundTasks(ctx) })
-	s.wait.Go(func() { s.guardManagedSettings(ctx) })
+	s.wait.Go(func() { s.settings.Guard(ctx) })
 	s.guardReplication(ctx)
 	s.wait.Go(func() { s.watchHostFiles(ctx) })
 	s.wait.Go(func() { s.watchRestoreCommand(ctx) })
@@ -123,7 +113,7 @@ func (s *Server) startBackground() {
 func (s *Server) Health(context.Context) (bool, string) {
 	last, _ := s.observer.LastSnapshot()
 	switch {
-	case s.currentConfig() == nil:
+	case s.settings.Config() == nil:
 		return false, "not configured"
 	case last == nil:
 		return true, "not observed yet"

@@ -15,6 +15,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/procfs"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -35,12 +36,12 @@ func (s *Server) Detach(ctx context.Context, req *pluginv1.DetachRequest) (*plug
 	if err := s.epochs.Admit(req.GetEpoch()); err != nil {
 		return nil, err
 	}
-	c := s.currentConfig()
+	c := s.settings.Config()
 	m, running, err := datadir.FindPostmaster(c.DataDir)
 	if err != nil {
 		return nil, toStatus(err)
 	}
-	if b := s.findDetachedStart(c, m); running && b != nil && b.End.LSN != 0 {
+	if b := s.settings.FindDetachedStart(c, m); running && b != nil && b.End.LSN != 0 {
 		return s.answerDetach(b), nil
 	}
 	var end, received wal.LSN
@@ -90,7 +91,7 @@ func (s *Server) detachStopped(c *config.Config) error {
 	if absent, err := datadir.IsAbsent(c.DataDir); err != nil || absent {
 		return refusedErrorf("there is no data directory")
 	}
-	_, err := s.changeIntent(c, func(in *pgconf.Intent) { in.Upstream = nil })
+	_, err := s.settings.Change(c, func(in *pgconf.Intent) { in.Upstream = nil })
 	return err
 }
 
@@ -106,7 +107,7 @@ func (s *Server) detachRunning(ctx context.Context, c *config.Config) (wal.LSN, 
 	defer cancel()
 	var look replayState
 	var backlog backlogProof
-	w := replayBlockade{afterDelay: observerSource{s}.Intent().DelaySuspended}
+	w := replayBlockade{afterDelay: s.settings.Intent().DelaySuspended}
 	err = instance.Poll(ctx, time.Millisecond, func() (bool, error) {
 		if look, err = readReplayState(ctx, i, startup); err != nil {
 			return false, err
@@ -134,19 +135,13 @@ func (s *Server) cutOffFromWAL(ctx context.Context, c *config.Config) (i *instan
 	if last, _ := s.observer.LastSnapshot(); last != nil && last.State.GetRole() == pluginv1.Role_ROLE_PRIMARY {
 		return nil, 0, refusedErrorf("PostgreSQL is a primary")
 	}
-	suspend := s.hasUnwantedDelay(c)
-	if _, err := s.changeIntent(c, func(in *pgconf.Intent) {
-		in.Upstream, in.DelaySuspended = nil, in.DelaySuspended || suspend
-	}); err != nil {
+	if err := s.settings.CutOff(c); err != nil {
 		return nil, 0, err
-	}
-	if suspend {
-		s.noteDelaySuspended()
 	}
 	if i, err = s.tryConnect(ctx, c); err != nil {
 		return nil, 0, err
 	}
-	v, err := i.ReloadAllProcesses(ctx, observerSource{s}.Intent())
+	v, err := i.ReloadAllProcesses(ctx, s.settings.Intent())
 	switch {
 	case err != nil:
 	case !v.Recovering:
@@ -156,7 +151,7 @@ func (s *Server) cutOffFromWAL(ctx context.Context, c *config.Config) (i *instan
 			"restore_command stays in force until a restart: before PostgreSQL 14, a reload cannot remove this setting",
 		)
 	default:
-		err = pgconf.SetStandby(c, c.DataDir)
+		err = settings.SetStandby(c, c.DataDir)
 	}
 	if err != nil {
 		i.Close()
@@ -285,4 +280,13 @@ func blocksReplay(wait string) bool {
 	kind, event, _ := strings.Cut(wait, ":")
 	return kind == "Lock" || kind == "BufferPin" || strings.HasPrefix(event, "RecoveryConflict") ||
 		event == "RecoveryPause" || event == "RecoveryApplyDelay"
+}
+
+// answerDetach returns the answer to Detach for a server that was started detached.
+func (s *Server) answerDetach(b *settings.DetachedStart) *pluginv1.DetachResponse {
+	return &pluginv1.DetachResponse{
+		Lsn:              uint64(b.End.Flushed()),
+		Timeline:         b.End.Timeline,
+		DoneAtBoottimeNs: s.observer.NoteWorkDone(),
+	}
 }

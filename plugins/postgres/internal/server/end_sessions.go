@@ -23,7 +23,7 @@ func (s *Server) EndSessions(ctx context.Context, req *pluginv1.EndSessionsReque
 		}
 		clients = append(clients, a.String())
 	}
-	i, err := s.spare.Connect(ctx, s.currentConfig())
+	i, err := s.spare.Connect(ctx, s.settings.Config())
 	if err != nil {
 		return nil, toStatus(err)
 	}

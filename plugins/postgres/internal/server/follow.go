@@ -8,6 +8,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -20,7 +21,7 @@ func (s *Server) Follow(ctx context.Context, req *pluginv1.FollowRequest) (*plug
 	if err := s.epochs.Admit(req.GetEpoch()); err != nil {
 		return nil, err
 	}
-	if err := s.setUpstream(ctx, s.currentConfig(), &upstream); err != nil {
+	if err := s.setUpstream(ctx, s.settings.Config(), &upstream); err != nil {
 		return nil, toStatus(err)
 	}
 	return &pluginv1.FollowResponse{DoneAtBoottimeNs: s.observer.NoteWorkDone()}, nil
@@ -39,16 +40,16 @@ func (s *Server) setUpstream(ctx context.Context, c *config.Config, upstream *pg
 	if err := s.adoptServer(ctx, i); err != nil {
 		return err
 	}
-	if err := pgconf.SetStandby(c, c.DataDir); err != nil {
+	if err := settings.SetStandby(c, c.DataDir); err != nil {
 		return err
 	}
-	if _, err := s.changeIntent(c, func(in *pgconf.Intent) {
+	if _, err := s.settings.Change(c, func(in *pgconf.Intent) {
 		useUpstream(c, in, upstream)
 		in.StartedToLead = in.StartedToLead && upstream == nil
 	}); err != nil {
 		return err
 	}
-	return i.ReloadAndWait(ctx, observerSource{s}.Intent())
+	return i.ReloadAndWait(ctx, s.settings.Intent())
 }
 
 // requireStandby returns an error if the server is a primary.

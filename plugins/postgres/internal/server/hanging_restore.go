@@ -44,7 +44,7 @@ func (s *Server) watchRestoreCommand(ctx context.Context) {
 	var w restoreWatch
 	for ctx.Err() == nil {
 		last, changed := s.observer.LastSnapshot()
-		if last != nil && s.currentConfig().RestoreCommand != "" && mayRestore(last.State) {
+		if last != nil && s.settings.Config().RestoreCommand != "" && mayRestore(last.State) {
 			began := time.Now()
 			w.check(s, int(last.State.GetPostmasterPid()))
 			sleep.WithContext(ctx, process.PauseAfter(began))
@@ -79,7 +79,7 @@ func (w *restoreWatch) check(s *Server, postmaster int) {
 	if a := w.meter.Sample(processes); a.Advanced || a.Computed || a.Wrote {
 		w.advanced = now
 	}
-	upstream := observerSource{s}.Intent().Upstream
+	upstream := s.settings.Intent().Upstream
 	switch {
 	case upstream == nil || upstream.StreamOnly || now.Before(w.pausedUntil):
 	case now.Sub(w.advanced) >= restorePatience<<min(w.hangs, 6):

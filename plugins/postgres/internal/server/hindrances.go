@@ -63,7 +63,7 @@ const examineLimit = 2 * time.Second
 func (s *Server) findHindrances(ctx context.Context, stop plannedStop) ([]*pluginv1.Hindrance, error) {
 	limited, cancel := context.WithTimeout(ctx, examineLimit)
 	defer cancel()
-	i, err := s.spare.Connect(ctx, s.currentConfig())
+	i, err := s.spare.Connect(ctx, s.settings.Config())
 	if err != nil {
 		return nil, err
 	}

@@ -9,8 +9,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -25,17 +23,17 @@ func (s *Server) watchHostFiles(ctx context.Context) {
 	var checked time.Time
 	var lastFailure string
 	for last := range s.observer.Snapshots(ctx) {
-		c := s.currentConfig()
+		c := s.settings.Config()
 		running := last.IsRunning()
 		var err error
 		if running && last.State.GetRole() == pluginv1.Role_ROLE_PRIMARY {
-			err = s.removeStandbyTimeouts(c)
+			err = s.settings.RemoveStandbyTimeouts(c)
 		}
 		if time.Since(checked) > hostFilesInterval {
 			checked = time.Now()
 			s.observer.SetWarning("state directory", stateDirWarning(c.StateDir))
 			if running && pgconf.HasPgvigilConfig(c) {
-				err = errors.Join(err, s.saveCertificates(c, false), s.recheckChangedHBA(ctx, c))
+				err = errors.Join(err, s.settings.SaveCertificates(c, false), s.settings.RecheckChangedHBA(ctx, c))
 			}
 		}
 		if err != nil && err.Error() != lastFailure && ctx.Err() == nil {
@@ -43,19 +41,6 @@ func (s *Server) watchHostFiles(ctx context.Context) {
 			s.log.Warn("files of postgresql could not be updated", "error", err)
 		}
 	}
-}
-
-// removeStandbyTimeouts gives the subscriptions of a new primary PostgreSQL's own timeouts.
-func (s *Server) removeStandbyTimeouts(c *config.Config) error {
-	s.files.Lock()
-	defer s.files.Unlock()
-	if !pgconf.HasOutdatedTimeouts(c) {
-		return nil
-	}
-	if err := pgconf.RemoveStandbyTimeouts(c); err != nil {
-		return err
-	}
-	return instance.Reload(c)
 }
 
 // stateDirWarning returns a warning if the disk of the state directory is nearly full. A member

@@ -96,12 +96,12 @@ func askPrimary(ctx context.Context, c *config.Config, up pgconf.Peer, d archive
 
 func (w *keptSlots) runRound(ctx context.Context, s *Server) (time.Duration, error) {
 	last, _ := s.observer.LastSnapshot()
-	up := observerSource{s}.Intent().Upstream
+	up := s.settings.Intent().Upstream
 	if up == nil || last.State.GetReceiver().GetStatus() != "streaming" && !last.State.GetRestores() {
 		w.warnIfLasting(s, "")
 		return keepWALInterval / 4, nil // no WAL arrives, and a promotion may be under way
 	}
-	err := s.spare.Use(ctx, s.currentConfig(), func(ctx context.Context, i *instance.Session) (err error) {
+	err := s.spare.Use(ctx, s.settings.Config(), func(ctx context.Context, i *instance.Session) (err error) {
 		w.mode, err = readArchiveMode(ctx, i)
 		return errors.Join(err, s.repairSlots(ctx, i))
 	})
@@ -115,7 +115,7 @@ func (w *keptSlots) runRound(ctx context.Context, s *Server) (time.Duration, err
 // position. The standby keeps this WAL anyway, but without a slot it would lose the WAL with the
 // first checkpoint after its promotion.
 func (w *keptSlots) followPrimary(ctx context.Context, s *Server, up pgconf.Peer, replayed wal.LSN) error {
-	c := s.currentConfig()
+	c := s.settings.Config()
 	d, k, err := walDirectory(ctx, c)
 	if err != nil {
 		return err
@@ -152,9 +152,9 @@ func (w *keptSlots) followPrimary(ctx context.Context, s *Server, up pgconf.Peer
 		pause, trouble = laggingAskInterval, interruptedArchiving
 	}
 	w.warnIfLasting(s, trouble)
-	return s.spare.Use(ctx, s.currentConfig(), func(ctx context.Context, i *instance.Session) error {
+	return s.spare.Use(ctx, s.settings.Config(), func(ctx context.Context, i *instance.Session) error {
 		var failed error
-		for _, name := range (observerSource{s}).Intent().Slots {
+		for _, name := range s.settings.Intent().Slots {
 			to := limit
 			if needed := needs.slots[name].restart; needed != 0 && needed < limit {
 				to, pause = needed, min(pause, laggingAskInterval)
@@ -173,8 +173,8 @@ func (w *keptSlots) goOnWithoutAnswer(ctx context.Context, s *Server, redo wal.L
 	if !w.warnIfLasting(s, warning) {
 		return nil
 	}
-	return s.spare.Use(ctx, s.currentConfig(), func(ctx context.Context, i *instance.Session) (err error) {
-		for _, name := range (observerSource{s}).Intent().Slots {
+	return s.spare.Use(ctx, s.settings.Config(), func(ctx context.Context, i *instance.Session) (err error) {
+		for _, name := range s.settings.Intent().Slots {
 			err = errors.Join(err, advanceStandbySlot(ctx, i, name, redo))
 		}
 		return err
@@ -200,7 +200,7 @@ func (w *keptSlots) warnIfLasting(s *Server, trouble string) bool {
 // hot_standby_feedback, the standby passes this xmin on, and VACUUM on the primary removes nothing.
 func (s *Server) repairSlots(ctx context.Context, i *instance.Session) error {
 	slots, err := readPhysicalSlots(ctx, i.Conn)
-	for _, name := range (observerSource{s}).Intent().Slots {
+	for _, name := range s.settings.Intent().Slots {
 		switch sl, exists := slots[name]; {
 		case !exists || sl.active || sl.restart != 0 && !sl.hasXmin:
 		case sl.restart != 0 && session.ClearSlotXmin(ctx, i.Config, i.Server.Address, name) == nil:
@@ -230,7 +230,7 @@ func (s *Server) keepUnarchived(ctx context.Context, i *instance.Session, p arch
 	if err != nil {
 		return err
 	}
-	members := observerSource{s}.Intent().Slots
+	members := s.settings.Intent().Slots
 	wanted := p.IsKnown() && len(members) > 0 &&
 		!slices.ContainsFunc(members, func(name string) bool { _, exists := slots[name]; return !exists })
 	name := session.QuoteLiteral(pgconf.ArchiveSlot)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/observe"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
@@ -41,7 +40,7 @@ type slotWatch struct {
 // checkIfCutOff asks the primary for the slot of this standby if the standby cannot connect, or if
 // it streams without a slot.
 func (w *slotWatch) checkIfCutOff(ctx context.Context, s *Server, last *observe.Snapshot) {
-	up := observerSource{s}.Intent().Upstream
+	up := s.settings.Intent().Upstream
 	if up == nil || w.connected.IsZero() {
 		w.connected = last.At
 		return
@@ -61,7 +60,7 @@ func (w *slotWatch) checkIfCutOff(ctx context.Context, s *Server, last *observe.
 		defer w.busy.Store(false)
 		// If the upstream does not answer, its slots are not the problem. The next round asks
 		// again.
-		if there, err := hasSlotFor(ctx, s.currentConfig(), *up); err == nil && there == up.NoSlot {
+		if there, err := hasSlotFor(ctx, s.settings.Config(), *up); err == nil && there == up.NoSlot {
 			s.useSlot(*up, there)
 		}
 	})
@@ -84,17 +83,13 @@ func hasSlotFor(ctx context.Context, c *config.Config, up pgconf.Peer) (bool, er
 // useSlot sets whether this standby streams from an upstream with its slot. It does nothing if the
 // standby has another upstream by now.
 func (s *Server) useSlot(up pgconf.Peer, use bool) {
-	c := s.currentConfig()
-	changed, err := s.changeIntent(c, func(in *pgconf.Intent) {
+	changed, err := s.settings.ReloadIfChanged(s.settings.Config(), func(in *pgconf.Intent) {
 		if in.Upstream != nil && *in.Upstream == up {
 			now := up
 			now.NoSlot = !use
 			in.Upstream = &now
 		}
 	})
-	if err == nil && changed {
-		err = instance.Reload(c)
-	}
 	switch {
 	case err != nil:
 		s.log.Warn("primary_slot_name could not be changed", "error", err)

@@ -45,7 +45,7 @@ func (t *roleCheckTimes) repairWhenDue(ctx context.Context, s *Server, st *plugi
 func (s *Server) repairOwnRole(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	i, err := s.spare.Connect(ctx, s.currentConfig())
+	i, err := s.spare.Connect(ctx, s.settings.Config())
 	if err != nil {
 		return // the next round tries again
 	}

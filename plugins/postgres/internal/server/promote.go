@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -19,7 +20,7 @@ func (s *Server) Promote(req *pluginv1.PromoteRequest, out stream) error {
 		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
 			return err
 		}
-		c := s.currentConfig()
+		c := s.settings.Config()
 		i, err := s.tryConnect(ctx, c)
 		if err != nil {
 			return errors.Join(s.promoteWithoutSession(ctx, c, req, p), ctx.Err())
@@ -76,9 +77,9 @@ func (s *Server) applyBeforeOpening(
 		refusedErrorf("synchronous_standby_names is not proven to be in force"),
 	)
 	defer cancel()
-	err := s.applyState(limited, i, desiredState{
-		members: req.GetMembers(), syncNames: req.GetSynchronousStandbyNames(), blockCommits: blockCommits,
-		proveSync: true, detach: true,
+	err := s.applyState(limited, i, settings.Desired{
+		Slots: slotNames(req.GetMembers()), SyncNames: req.GetSynchronousStandbyNames(), BlockCommits: blockCommits,
+		ProveSync: true, Detach: true,
 	})
 	var slots *slotError
 	if errors.As(err, &slots) && limited.Err() == nil {
@@ -106,27 +107,15 @@ func (s *Server) promoteStandby(ctx context.Context, i *instance.Session, req *p
 		err = s.confirmByFork(i.Config)
 	}
 	if err == nil {
-		err = s.moveSyncBarrier(ctx, i)
+		err = s.settings.MoveSyncBarrier(ctx, i)
 	}
-	if err == nil && (observerSource{s}).Intent().CommitsBlocked {
+	if err == nil && s.settings.Intent().CommitsBlocked {
 		err = s.applyBeforeOpening(ctx, i, req, false)
 	}
 	if err != nil {
 		return err
 	}
 	return s.checkTimeline(ctx, i, req.GetMinTimeline())
-}
-
-// moveSyncBarrier moves the barrier of the proof that was made before the promotion. The barrier is
-// then where the new primary begins to write.
-func (s *Server) moveSyncBarrier(ctx context.Context, i *instance.Session) error {
-	s.mu.Lock()
-	k, changes := s.syncProof.forServer(i.Server), s.syncProof.changes
-	s.mu.Unlock()
-	if k == nil {
-		return nil
-	}
-	return s.noteSyncProof(ctx, i, k.names, changes)
 }
 
 // checkTimeline checks that PostgreSQL chose a timeline greater than least.

@@ -75,14 +75,14 @@ func (s *Server) promoteWithoutSession(
 	if err != nil {
 		return err
 	}
-	b := s.findDetachedStart(c, m)
+	b := s.settings.FindDetachedStart(c, m)
 	switch {
 	case b == nil:
 		return refusedErrorf("PostgreSQL accepts no connections, and was not started as a standby without a leader")
-	case b.syncNamesChanged || b.SyncNames != req.GetSynchronousStandbyNames():
+	case b.SyncNamesChanged || b.SyncNames != req.GetSynchronousStandbyNames():
 		return refusedErrorf("PostgreSQL accepts no connections, and was started with other synchronous_standby_names")
 	}
-	if err := instance.Poll(ctx, 5*time.Millisecond, func() (bool, error) { return b.hasBegunRecovery(c), s.requireStillRunning(c, m) }); err != nil {
+	if err := instance.Poll(ctx, 5*time.Millisecond, func() (bool, error) { return b.HasBegunRecovery(c), s.requireStillRunning(c, m) }); err != nil {
 		return err
 	}
 	k, err := datadir.ReadControl(ctx, c, c.DataDir)
@@ -109,7 +109,7 @@ func (s *Server) promoteWithoutSession(
 		return nil // PostgreSQL has opened; the next Apply does the rest
 	}
 	defer i.Close()
-	if err := s.moveSyncBarrier(ctx, i); err != nil {
+	if err := s.settings.MoveSyncBarrier(ctx, i); err != nil {
 		return err
 	}
 	return s.completePromotion(ctx, i, req) // this call also creates the slots
@@ -162,7 +162,7 @@ func (s *Server) signalPromotion(ctx context.Context, c *config.Config, m datadi
 func (s *Server) requireStillRunning(c *config.Config, m datadir.Postmaster) error {
 	now, running, err := datadir.FindPostmaster(c.DataDir)
 	if err == nil && (!running || now.PID != m.PID || now.StartTicks != m.StartTicks) {
-		_, logStart := observerSource{s}.StartFailure()
+		_, logStart := observerSource{s: s}.StartFailure()
 		return refusedErrorf("PostgreSQL ended during its promotion: %s", launch.LastFatal(c, logStart))
 	}
 	return err

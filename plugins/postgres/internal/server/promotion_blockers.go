@@ -68,7 +68,7 @@ func (b *replayBlockers) remove(ctx context.Context, s *Server, i *instance.Sess
 	case delayed && standing >= blockedLimit:
 		return refusedErrorf("replay still waits for recovery_min_apply_delay")
 	case delayed:
-		return s.setDelaySuspended(true)
+		return s.settings.SetDelaySuspended(true)
 	case standing < queryGrace:
 		return nil
 	}

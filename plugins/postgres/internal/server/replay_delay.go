@@ -7,10 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
-	"github.com/pgvigil/pgvigil/plugins/sdk"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -28,9 +25,9 @@ type delayWatch struct{ busy atomic.Bool }
 // suspendIfNeeded starts replayWithoutDelay if a standby with a delay does not stream, or if the
 // delay is still suspended.
 func (w *delayWatch) suspendIfNeeded(ctx context.Context, s *Server, st *pluginv1.ObserveResponse) {
-	in := observerSource{s}.Intent()
+	in := s.settings.Intent()
 	cutOff := st.GetRole() == pluginv1.Role_ROLE_STANDBY && in.Upstream != nil && !isReceiving(st.GetReceiver())
-	needed := in.DelaySuspended || cutOff && s.hasUnwantedDelay(s.currentConfig())
+	needed := in.DelaySuspended || cutOff && s.settings.HasUnwantedDelay(s.settings.Config())
 	if !needed || !w.busy.CompareAndSwap(false, true) {
 		return
 	}
@@ -49,7 +46,7 @@ const receiverWaits = "waiting"
 // replayWithoutDelay suspends the replay delay if the standby waits for it and does not stream. The
 // function returns when the delay does not matter any more, and is in force again.
 func (s *Server) replayWithoutDelay(ctx context.Context) {
-	i, err := instance.Open(ctx, s.currentConfig()) // leave the spare session to the calls of a failover
+	i, err := instance.Open(ctx, s.settings.Config()) // leave the spare session to the calls of a failover
 	if err != nil {
 		return // the next round tries again
 	}
@@ -59,12 +56,12 @@ func (s *Server) replayWithoutDelay(ctx context.Context) {
 		if err != nil {
 			return false, err // PostgreSQL has ended, or the next round tries again
 		}
-		suspended := observerSource{s}.Intent().DelaySuspended
+		suspended := s.settings.Intent().DelaySuspended
 		switch {
 		case waits.delayed:
-			err = s.setDelaySuspended(true)
+			err = s.settings.SetDelaySuspended(true)
 		case suspended && waits.hasReplayed:
-			err = s.setDelaySuspended(false)
+			err = s.settings.SetDelaySuspended(false)
 		case !suspended:
 			return true, nil
 		}
@@ -97,64 +94,4 @@ func readReplayWait(ctx context.Context, i *instance.Session) (replayWait, error
 		delayed:     !streams && event == "RecoveryApplyDelay",
 		hasReplayed: streams || event == "RecoveryRetrieveRetryInterval" || event == "RecoveryWalStream",
 	}, nil
-}
-
-// setDelaySuspended suspends the replay delay, or puts the site's value into force again.
-func (s *Server) setDelaySuspended(suspended bool) error {
-	c, before := s.currentConfig(), observerSource{s}.Intent().DelaySuspended
-	changed, err := s.changeIntent(c, func(in *pgconf.Intent) { in.DelaySuspended = suspended })
-	if err != nil || !changed && before == suspended {
-		return err
-	}
-	if suspended {
-		s.noteDelaySuspended()
-	} else {
-		s.log.Info("recovery_min_apply_delay is in force again")
-	}
-	s.observer.Wake()
-	return instance.Reload(c)
-}
-
-// noteDelaySuspended tells operators that the replay delay was suspended.
-func (s *Server) noteDelaySuspended() {
-	s.log.Warn("postgresql connects to a primary only when it has replayed its wal, " +
-		"so pgvigil suspends recovery_min_apply_delay; the tag nofailover prevents this")
-	s.mu.Lock()
-	s.delaySuspended = time.Now()
-	s.mu.Unlock()
-}
-
-// hasUnwantedDelay reports whether a replay delay is in force on a member that commits may wait
-// for.
-func (s *Server) hasUnwantedDelay(c *config.Config) bool {
-	in := observerSource{s}.Intent()
-	settings, err := pgconf.NextStartSettings(c, s.currentSite())
-	return err == nil && !c.NoFailover && !in.DelaySuspended && settings.DelaysReplay()
-}
-
-// DelaySuspension implements observe.Source.
-func (o observerSource) DelaySuspension() string {
-	o.s.mu.Lock()
-	defer o.s.mu.Unlock()
-	if !o.s.intent.DelaySuspended && time.Since(o.s.delaySuspended) > repairShownFor {
-		return ""
-	}
-	return "pgvigil suspended recovery_min_apply_delay here, because PostgreSQL connects to a primary only " +
-		"when it has replayed its WAL; the tag nofailover prevents this"
-}
-
-// delayWarnings returns a warning if a member that commits may wait for has a replay delay.
-func delayWarnings(c *config.Config, site pgconf.Site) []*pluginv1.Diagnostic {
-	settings, err := pgconf.NextStartSettings(c, site)
-	if err != nil || c.NoFailover || !settings.DelaysReplay() {
-		return nil
-	}
-	const name = "recovery_min_apply_delay"
-	var path []string
-	if _, configured := c.Parameters[name]; configured {
-		path = c.ParameterPath(name)
-	}
-	return []*pluginv1.Diagnostic{sdk.Warnf(path, "replay delay without the tag nofailover",
-		"pgvigil suspends %s when this member loses its connection to the primary, "+
-			"unless the member has the tag nofailover.", name)}
 }

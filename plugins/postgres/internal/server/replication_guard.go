@@ -43,7 +43,7 @@ type replicationGuard struct {
 }
 
 func (g *replicationGuard) react(s *Server, st *pluginv1.ObserveResponse, r *observe.Replication) {
-	in, isPrimary := observerSource{s}.Intent(), st.GetRole() == pluginv1.Role_ROLE_PRIMARY
+	in, isPrimary := s.settings.Intent(), st.GetRole() == pluginv1.Role_ROLE_PRIMARY
 	withheld := g.namesakes.namesToWithhold(in.Withheld, r)
 	hasConsumers := isPrimary && in.HoldsConsumers && len(r.FailoverSlots) > 0
 	var preferred []string
@@ -51,8 +51,8 @@ func (g *replicationGuard) react(s *Server, st *pluginv1.ObserveResponse, r *obs
 		preferred = g.slots.choose(in, r)
 	}
 	g.mustReload = g.mustReload || !slices.Equal(withheld, in.Withheld) || !slices.Equal(preferred, in.PreferredSlots)
-	if c := s.currentConfig(); g.mustReload && pgconf.HasPgvigilConfig(c) {
-		changed, err := s.changeIntent(c, func(in *pgconf.Intent) { in.Withheld, in.PreferredSlots = withheld, preferred })
+	if c := s.settings.Config(); g.mustReload && pgconf.HasPgvigilConfig(c) {
+		changed, err := s.settings.Change(c, func(in *pgconf.Intent) { in.Withheld, in.PreferredSlots = withheld, preferred })
 		if err == nil {
 			err = instance.Reload(c)
 		}

@@ -38,7 +38,7 @@ type roleRepair struct {
 // missesMember reports whether the primary has a replication slot for a member that does not
 // stream.
 func (s *Server) missesMember(st *pluginv1.ObserveResponse) bool {
-	return slices.ContainsFunc((observerSource{s}).Intent().Slots, func(slot string) bool {
+	return slices.ContainsFunc(s.settings.Intent().Slots, func(slot string) bool {
 		return !slices.ContainsFunc(
 			st.GetSenders(),
 			func(w *pluginv1.Sender) bool { return pgconf.SlotName(w.GetMember()) == slot },
@@ -53,7 +53,7 @@ func (s *Server) repairReplicationRole(ctx context.Context) {
 	defer cancel()
 	i, err := instance.Open(
 		ctx,
-		s.currentConfig(),
+		s.settings.Config(),
 	) // use the database in which the members log in, because rights on functions belong to one database
 	if err != nil {
 		return // the next round tries again

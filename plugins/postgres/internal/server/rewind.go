@@ -19,7 +19,7 @@ func (s *Server) Rewind(req *pluginv1.RewindRequest, out stream) error {
 		return err
 	}
 	return s.runLong(out, func(ctx context.Context, p *progress) error {
-		c := s.currentConfig()
+		c := s.settings.Config()
 		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
 			return err
 		}
@@ -32,10 +32,10 @@ func (s *Server) Rewind(req *pluginv1.RewindRequest, out stream) error {
 		s.setTrouble("", 0)
 		s.rewinding.Store(true)
 		defer s.rewinding.Store(false)
-		if _, err := s.changeIntent(c, func(in *pgconf.Intent) { in.Upstream = nil }); err != nil {
+		if _, err := s.settings.Change(c, func(in *pgconf.Intent) { in.Upstream = nil }); err != nil {
 			return err
 		}
-		err := s.keepingCertificates(c, func(own pgconf.HostCertificates) error {
+		err := s.settings.KeepingCertificates(c, func(own pgconf.HostCertificates) error {
 			if err := own.ReplaceLinks(c); err != nil {
 				return err
 			}

@@ -31,7 +31,7 @@ type roleTask struct {
 // runWhenDue runs work at once for a new configuration, and then at intervals. After a new failure
 // it tries again soon, because a lock is the usual cause. It logs a lasting failure once.
 func (t *roleTask) runWhenDue(ctx context.Context, s *Server, block string, work func(context.Context, *config.Config) error) {
-	c := s.currentConfig()
+	c := s.settings.Config()
 	if c == t.config && time.Now().Before(t.next) {
 		return
 	}

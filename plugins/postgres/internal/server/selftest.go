@@ -22,7 +22,7 @@ func (s *Server) SelfTest(ctx context.Context, req *pluginv1.SelfTestRequest) (*
 		return nil, err
 	}
 	subject := selftest.Subject{
-		Config: s.currentConfig(), Self: self, Leader: req.GetLeader(), Thorough: req.GetThorough(),
+		Config: s.settings.Config(), Self: self, Leader: req.GetLeader(), Thorough: req.GetThorough(),
 		SessionsWork: s.sessionsWork,
 	}
 	for _, p := range req.GetPeers() {

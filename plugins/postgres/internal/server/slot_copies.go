@@ -38,7 +38,7 @@ type copyKeeper struct {
 }
 
 func (k *copyKeeper) keep(ctx context.Context, s *Server, st *pluginv1.ObserveResponse, r *observe.Replication) {
-	in, isPrimary := observerSource{s}.Intent(), st.GetRole() == pluginv1.Role_ROLE_PRIMARY
+	in, isPrimary := s.settings.Intent(), st.GetRole() == pluginv1.Role_ROLE_PRIMARY
 	if !in.HoldsConsumers || isPrimary && len(r.FailoverSlots) == 0 || !isPrimary && in.Upstream == nil {
 		*k = copyKeeper{}
 		s.observer.SetWarning("slot copies", "")
@@ -55,7 +55,7 @@ func (k *copyKeeper) keep(ctx context.Context, s *Server, st *pluginv1.ObserveRe
 	k.checked = r.At
 	ctx, cancel := context.WithTimeout(ctx, copyInterval)
 	defer cancel()
-	i, err := s.spare.Connect(ctx, s.currentConfig())
+	i, err := s.spare.Connect(ctx, s.settings.Config())
 	if err != nil {
 		return // the observer reports this
 	}

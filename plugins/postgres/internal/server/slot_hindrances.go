@@ -19,7 +19,7 @@ import (
 // physical slots belong to members, so they are all left out.
 func (s *Server) readForeignSlots(ctx context.Context, i *instance.Session) (slotList, error) {
 	slots, err := readSlots(ctx, i.Conn)
-	own, isAdopted := observerSource{s}.Intent().Slots, pgconf.HasPgvigilConfig(i.Config)
+	own, isAdopted := s.settings.Intent().Slots, pgconf.HasPgvigilConfig(i.Config)
 	return slices.DeleteFunc(slots, func(r replicationSlot) bool {
 		return !r.logical && (!isAdopted || slices.Contains(own, r.name) || r.name == pgconf.ArchiveSlot)
 	}), err

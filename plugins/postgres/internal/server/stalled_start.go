@@ -49,7 +49,7 @@ func (w *startWatch) check(ctx context.Context, s *Server, c *config.Config, m d
 	if work := s.observer.WorkDone(); work != w.work || w.since.IsZero() {
 		*w = startWatch{work, time.Now(), firstProofAfter}
 	}
-	upstream, stalled := observerSource{s}.Intent().Upstream, time.Since(w.since)
+	upstream, stalled := s.settings.Intent().Upstream, time.Since(w.since)
 	if c.StartTimeout > 0 && stalled >= c.StartTimeout {
 		return &stalledStartError{codes.FailedPrecondition, fmt.Sprintf("no progress for %s (start_timeout)", c.StartTimeout)}
 	}
@@ -74,7 +74,7 @@ func (w *startWatch) check(ctx context.Context, s *Server, c *config.Config, m d
 
 // lastWALTrouble returns what PostgreSQL has logged since its start about WAL that it cannot get.
 func (s *Server) lastWALTrouble(c *config.Config) string {
-	_, logStart := observerSource{s}.StartFailure()
+	_, logStart := observerSource{s: s}.StartFailure()
 	return launch.LastWALTrouble(c, logStart)
 }
 
@@ -85,7 +85,7 @@ func (s *Server) endStalledStart(ctx context.Context, c *config.Config, err erro
 	if !errors.As(err, &stalled) {
 		return err
 	}
-	_, logStart := observerSource{s}.StartFailure()
+	_, logStart := observerSource{s: s}.StartFailure()
 	message := "PostgreSQL did not start: " + stalled.why
 	if said := cmp.Or(s.lastWALTrouble(c), launch.LastFatal(c, logStart)); said != "" {
 		message += ". PostgreSQL says: " + said

@@ -14,9 +14,12 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/observe"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/rewind"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -35,12 +38,12 @@ func (s *Server) Start(req *pluginv1.StartRequest, out stream) error {
 		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
 			return err
 		}
-		c := s.currentConfig()
+		c := s.settings.Config()
 		as := startOptions{upstream, req.GetSynchronousStandbyNames(), upstream == nil && req.GetLeads()}
 		if err := s.startServer(ctx, c, as, p); err != nil {
 			return s.endStalledStart(ctx, c, err, p)
 		}
-		return s.useNewConfig(ctx, c)
+		return s.settings.UseNewConfig(ctx, c)
 	})
 }
 
@@ -65,7 +68,7 @@ func (s *Server) startServer(ctx context.Context, c *config.Config, as startOpti
 	}
 	err = s.launchLowered(ctx, c, as, p)
 	if err == nil {
-		s.noteSyncProofOfStart(ctx, c)
+		s.settings.NoteSyncProofOfStart(ctx, c, s.tryConnect)
 	}
 	return err
 }
@@ -81,18 +84,16 @@ func (s *Server) launchServer(ctx context.Context, c *config.Config, as startOpt
 	if err != nil {
 		return err
 	}
-	in := observerSource{s}.Intent()
+	in := s.settings.Intent()
 	l, err := launch.Start(ctx, c, in.RaisedSettings, in.SettingsLowered)
 	if err != nil {
 		return s.noteNotStarted(ctx, err)
 	}
 	s.setTrouble("", l.LogStart)
-	return s.awaitReady(
-		ctx,
-		c,
-		launchedServer{l, as.upstream == nil, in.SettingsLowered, end, as.syncNames, control, autoConfTime(c)},
-		p,
-	)
+	before := settings.DetachedStart{
+		SyncNames: as.syncNames, End: end, ControlWritten: control, AutoConfWritten: settings.AutoConfTime(c),
+	}
+	return s.awaitReady(ctx, c, launchedServer{l, as.upstream == nil, in.SettingsLowered, before}, p)
 }
 
 // rehearseUnitStart tests whether systemd can start PostgreSQL's unit, if PostgreSQL will run in
@@ -112,29 +113,10 @@ func (s *Server) rehearseUnitStart(ctx context.Context, c *config.Config) error 
 // reason.
 func (s *Server) noteNotStarted(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
-		_, logStart := observerSource{s}.StartFailure()
+		_, logStart := observerSource{s: s}.StartFailure()
 		s.setTrouble("PostgreSQL was not started: "+status.Convert(err).Message(), logStart)
 	}
 	return err
-}
-
-// noteSyncProofOfStart notes that the synchronous_standby_names of the start is in force in all
-// processes. If the value of the server cannot be found out, nothing is noted.
-func (s *Server) noteSyncProofOfStart(ctx context.Context, c *config.Config) {
-	changes := s.forgetSyncProof()
-	i, err := s.tryConnect(ctx, c)
-	if err != nil {
-		s.noteSyncProofOfDetachedStart(c, changes)
-		return
-	}
-	defer i.Close()
-	v, err := i.ReadSettings(ctx)
-	if err == nil && v.SyncNames == (observerSource{s}).Intent().SyncNamesNow() {
-		err = s.noteSyncProof(ctx, i, v.SyncNames, changes)
-	}
-	if err != nil {
-		s.log.Warn("synchronous_standby_names may not be in force yet", "error", err)
-	}
 }
 
 // takeOverRunning takes over a server that runs already.
@@ -184,18 +166,18 @@ func (s *Server) prepareStart(ctx context.Context, c *config.Config, as startOpt
 	} else if len(removed) > 0 {
 		s.log.Info("removed WAL that was received only in part, and that is there on the older timeline", "segments", removed)
 	}
-	if err := pgconf.SetStandby(c, c.DataDir); err != nil {
+	if err := settings.SetStandby(c, c.DataDir); err != nil {
 		return err
 	}
-	if err := s.recheckSite(ctx); err != nil {
+	if err := s.settings.RecheckSite(ctx); err != nil {
 		return err
 	}
-	least, err := s.settingsToRaise(c, k)
+	least, err := s.settings.SettingsToRaise(c, k)
 	if err != nil {
 		return err
 	}
-	lowered := as.leads && s.removeLowerable(least)
-	_, err = s.changeIntent(c, func(in *pgconf.Intent) {
+	lowered := as.leads && s.settings.RemoveLowerable(least)
+	_, err = s.settings.Change(c, func(in *pgconf.Intent) {
 		useUpstream(c, in, as.upstream)
 		in.StandbysKeptOut = as.upstream == nil && as.syncNames != ""
 		in.SyncNames, in.RaisedSettings, in.ConfigElsewhere = as.syncNames, least, false
@@ -235,17 +217,13 @@ func waitForLauncherEnd(ctx context.Context, c *config.Config) error {
 }
 
 // launchedServer is a server that this process has just started. If the server was started
-// detached, end is where its WAL ended before. The zero value stands for a server that this process
-// did not start.
+// detached, before describes its files before the start. The zero value stands for a server that
+// this process did not start.
 type launchedServer struct {
 	*launch.Launched
 	startedDetached  bool
 	keepsSessionsOut bool // the server accepts no sessions before its promotion
-	end              datadir.WALEnd
-	syncNames        string
-	// controlWritten and autoConfWritten are when pg_control and postgresql.auto.conf were last
-	// written before the start.
-	controlWritten, autoConfWritten time.Time
+	before           settings.DetachedStart
 }
 
 // firstSessionLimit is how long a detached standby may take to accept a session after its recovery
@@ -266,10 +244,10 @@ func (s *Server) awaitReady(ctx context.Context, c *config.Config, n launchedSer
 		if err != nil {
 			return err
 		}
-		if running && n.startedDetached && s.findDetachedStart(c, m) == nil {
-			s.noteDetachedStart(c, m, n)
+		if running && n.startedDetached && s.settings.FindDetachedStart(c, m) == nil {
+			s.settings.NoteDetachedStart(c, m, n.before)
 		}
-		if b := s.findDetachedStart(c, m); running && b != nil && b.hasBegunRecovery(c) {
+		if b := s.settings.FindDetachedStart(c, m); running && b != nil && b.HasBegunRecovery(c) {
 			if recovers.IsZero() {
 				recovers = time.Now()
 			}
@@ -315,12 +293,12 @@ func (s *Server) waitForNextCheck(ctx context.Context, l *launch.Launched, waite
 }
 
 func (s *Server) startFailed(ctx context.Context, l *launch.Launched) error {
-	why := launch.LastFatal(s.currentConfig(), l.LogStart)
+	why := launch.LastFatal(s.settings.Config(), l.LogStart)
 	if why == "" {
-		why = "no reason found in " + s.currentConfig().LogFile
+		why = "no reason found in " + s.settings.Config().LogFile
 	}
 	s.setTrouble("PostgreSQL did not start: "+why, l.LogStart)
-	if meansDivergence(why) || needsOtherData(ctx, s.currentConfig()) {
+	if meansDivergence(why) || needsOtherData(ctx, s.settings.Config()) {
 		return status.Errorf(codes.OutOfRange, "PostgreSQL did not start: %s", why)
 	}
 	return &notStartedError{refusedErrorf("PostgreSQL did not start: %s", why), why}
@@ -349,4 +327,23 @@ func (s *Server) answersLogin(ctx context.Context, c *config.Config) bool {
 	// same. The observer says why the server refuses.
 	_, _, refused := session.ServerError(err)
 	return refused
+}
+
+// walEndBeforeStart returns where the WAL on disk ends, or zero if that is not known. No process
+// may run in the data directory.
+func (s *Server) walEndBeforeStart(ctx context.Context, p *progress) datadir.WALEnd {
+	var last *observe.Snapshot
+	err := instance.Poll(ctx, 20*time.Millisecond, func() (done bool, err error) {
+		if last, err = s.observer.Refresh(ctx); err != nil || !last.IsReadingWAL() {
+			return true, err
+		}
+		p.setPhase("reading WAL", "")
+		return false, nil
+	})
+	if err != nil || !last.State.GetEmpty() || last.State.GetLsn() == 0 {
+		return datadir.WALEnd{}
+	}
+	return datadir.WALEnd{
+		LSN: last.LastRecordEnd, Timeline: last.State.GetTimeline(), Fragment: wal.LSN(last.State.GetLsn()),
+	}
 }

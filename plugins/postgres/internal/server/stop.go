@@ -35,7 +35,7 @@ func (s *Server) Stop(req *pluginv1.PostgresStopRequest, out stream) error {
 		if how.Patience > 0 {
 			how.Consumers, how.AwaitArchiver = s.logicalConsumers(ctx), s.isPrimaryWithoutStandby()
 		}
-		return how.Stop(ctx, s.currentConfig(), func(phase string) { p.setPhase(phase, "") })
+		return how.Stop(ctx, s.settings.Config(), func(phase string) { p.setPhase(phase, "") })
 	})
 }
 
@@ -54,7 +54,7 @@ const consumersLimit = 300 * time.Millisecond
 func (s *Server) logicalConsumers(ctx context.Context) []int {
 	ctx, cancel := context.WithTimeout(ctx, consumersLimit)
 	defer cancel()
-	i, err := s.spare.Connect(ctx, s.currentConfig())
+	i, err := s.spare.Connect(ctx, s.settings.Config())
 	if err != nil {
 		return nil
 	}
@@ -79,7 +79,7 @@ func (s *Server) checkReplaceable(ctx context.Context, req *pluginv1.PostgresSto
 	if err != nil {
 		return err
 	}
-	c := s.currentConfig()
+	c := s.settings.Config()
 	p.setPhase("asking "+source.Name, "")
 	if req.GetReplacementRequested() {
 		return errors.Join(rewind.CheckReplicationLogin(ctx, c, source), basebackup.CheckSource(ctx, c, source))

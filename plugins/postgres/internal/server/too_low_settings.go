@@ -27,7 +27,7 @@ const lowSettingsInterval = 2 * time.Second
 // stopped PostgreSQL says why PostgreSQL has ended. pg_wal_replay_resume would also end PostgreSQL,
 // but not during a promotion.
 func (s *Server) endIfSettingsTooLow(ctx context.Context) {
-	c := s.currentConfig()
+	c := s.settings.Config()
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	k, err := datadir.ReadControl(ctx, c, c.DataDir)

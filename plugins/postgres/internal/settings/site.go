@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package settings
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/trial"
 	"github.com/pgvigil/pgvigil/plugins/sdk"
@@ -27,7 +26,7 @@ const trialLimit = 10 * time.Second
 // pg_ident.conf PostgreSQL refuses. If the lines have not changed since the last check, the
 // function returns the result of that check. If again is true and a line was refused, the lines are
 // checked once more.
-func (s *Server) checkSite(ctx context.Context, c *config.Config, again bool) (pgconf.Site, error) {
+func (s *Keeper) checkSite(ctx context.Context, c *config.Config, again bool) (pgconf.Site, error) {
 	site, err := pgconf.ReadSite(c, c.DataDir)
 	if err != nil {
 		return site, err
@@ -79,24 +78,21 @@ func lastWorkingHBA(ctx context.Context, c *config.Config, site pgconf.Site) []s
 	return rules
 }
 
-// recheckChangedHBA checks the rules for pg_hba.conf again if a file has changed that they need. So
+// RecheckChangedHBA checks the rules for pg_hba.conf again if a file has changed that they need. So
 // the last working rules are the latest ones, and a missing file is reported before the next start.
-func (s *Server) recheckChangedHBA(ctx context.Context, c *config.Config) error {
+func (s *Keeper) RecheckChangedHBA(ctx context.Context, c *config.Config) error {
 	now, err := pgconf.ReadSite(c, c.DataDir)
-	before := s.currentSite()
+	before := s.Site()
 	if err != nil || now.HasSameHBA(before) {
 		return err
 	}
-	if err := s.recheckSite(ctx); err != nil {
+	if err := s.RecheckSite(ctx); err != nil {
 		return err
 	}
-	if slices.Equal(s.currentSite().AcceptedLines(pgconf.HBA), before.AcceptedLines(pgconf.HBA)) {
+	if slices.Equal(s.Site().AcceptedLines(pgconf.HBA), before.AcceptedLines(pgconf.HBA)) {
 		return nil // it is the site's decision when PostgreSQL reads an edited file
 	}
-	if _, err := s.changeIntent(s.currentConfig(), func(*pgconf.Intent) {}); err != nil {
-		return err
-	}
-	return instance.Reload(c)
+	return s.ChangeAndReload(s.Config(), keepIntent)
 }
 
 func trySettings(
@@ -117,35 +113,33 @@ func trySettings(
 	return trial.FindRefusedLines(ctx, c, int(version/10000), site.Lines)
 }
 
-// useConfig checks the operator's settings in a configuration, and puts the configuration into
+// UseConfig checks the operator's settings in a configuration, and puts the configuration into
 // force.
-func (s *Server) useConfig(ctx context.Context, c *config.Config) error {
+func (s *Keeper) UseConfig(ctx context.Context, c *config.Config) error {
 	s.siteUse.Lock()
 	defer s.siteUse.Unlock()
 	if err := s.checkAndUseSite(ctx, c); err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.config = c
+	s.UseUnchecked(c)
 	return nil
 }
 
-// recheckSite checks the files that are in the data directory now, together with the operator's
+// RecheckSite checks the files that are in the data directory now, together with the operator's
 // settings in the configuration in force, and uses the result. If a rewind or a copy was interrupted,
 // it first puts the host's own certificates back, because the settings name them.
-func (s *Server) recheckSite(ctx context.Context) error {
-	if err := s.restoreCertificates(s.currentConfig()); err != nil {
+func (s *Keeper) RecheckSite(ctx context.Context) error {
+	if err := s.RestoreCertificates(s.Config()); err != nil {
 		return err
 	}
 	s.siteUse.Lock()
 	defer s.siteUse.Unlock()
-	return s.checkAndUseSite(ctx, s.currentConfig())
+	return s.checkAndUseSite(ctx, s.Config())
 }
 
 // checkAndUseSite checks the operator's settings and uses the result. The caller has locked
 // siteUse.
-func (s *Server) checkAndUseSite(ctx context.Context, c *config.Config) error {
+func (s *Keeper) checkAndUseSite(ctx context.Context, c *config.Config) error {
 	site, err := s.checkSite(ctx, c, false)
 	if err != nil {
 		return err
@@ -155,7 +149,7 @@ func (s *Server) checkAndUseSite(ctx context.Context, c *config.Config) error {
 
 // useSite stores the result of a check, so that it applies to the files written from now on, and
 // logs the lines that are left out. The caller has locked siteUse.
-func (s *Server) useSite(c *config.Config, site pgconf.Site) error {
+func (s *Keeper) useSite(c *config.Config, site pgconf.Site) error {
 	s.mu.Lock()
 	known := s.site != nil && s.site.Fingerprint == site.Fingerprint && len(s.site.Refused) == len(site.Refused)
 	s.site, s.checkedSite = &site, &site
@@ -164,32 +158,30 @@ func (s *Server) useSite(c *config.Config, site pgconf.Site) error {
 	if known {
 		return nil
 	}
-	s.logRefusedLines(site)
+	s.LogRefusedLines(site)
 	return site.Save(c)
 }
 
-func (s *Server) logRefusedLines(site pgconf.Site) {
+// LogRefusedLines logs the lines that are left out of the files.
+func (s *Keeper) LogRefusedLines(site pgconf.Site) {
 	for _, r := range site.Refused {
 		s.log.Error("postgresql refuses a line of its configuration, and pgvigil leaves the line out",
 			"file", r.File, "line", r.Text, "reason", r.Why)
 	}
 }
 
-// useNewConfig puts the operator's settings into force if Configure was called while PostgreSQL was
+// UseNewConfig puts the operator's settings into force if Configure was called while PostgreSQL was
 // started with the configuration used. The start has written its files with that configuration, and
-// launchWithFallback may have replaced the new settings by earlier ones.
-func (s *Server) useNewConfig(ctx context.Context, used *config.Config) error {
-	now := s.currentConfig()
+// its fallback may have replaced the new settings by earlier ones.
+func (s *Keeper) UseNewConfig(ctx context.Context, used *config.Config) error {
+	now := s.Config()
 	if now == used {
 		return nil
 	}
-	if err := s.recheckSite(ctx); err != nil {
+	if err := s.RecheckSite(ctx); err != nil {
 		return err
 	}
-	changed, err := s.changeIntent(now, func(*pgconf.Intent) {})
-	if err == nil && changed {
-		err = instance.Reload(now)
-	}
+	_, err := s.ReloadIfChanged(now, keepIntent)
 	return err
 }
 
@@ -236,15 +228,33 @@ func diagnosticPath(c *config.Config, l pgconf.Line) []string {
 }
 
 // RefusedSettings implements observe.Source.
-func (o observerSource) RefusedSettings() string {
-	o.s.mu.Lock()
-	defer o.s.mu.Unlock()
-	if o.s.site == nil || len(o.s.site.Refused) == 0 {
-		return ""
-	}
+func (s *Keeper) RefusedSettings() string {
 	var out []string
-	for _, r := range o.s.site.Refused {
+	for _, r := range s.Site().Refused {
 		out = append(out, r.Text+" ("+r.Why+")")
 	}
+	if len(out) == 0 {
+		return ""
+	}
 	return "PostgreSQL runs without settings that it refuses: " + strings.Join(out, "; ")
+}
+
+// Site returns the operator's settings by which files are written.
+func (s *Keeper) Site() pgconf.Site {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.site == nil {
+		return pgconf.Site{}
+	}
+	return *s.site
+}
+
+// Validate returns warnings about the operator's settings in a configuration. It writes no file
+// that PostgreSQL reads.
+func (s *Keeper) Validate(ctx context.Context, c *config.Config) []*pluginv1.Diagnostic {
+	site, err := s.checkSite(ctx, c, true)
+	if err != nil {
+		return []*pluginv1.Diagnostic{sdk.Warnf(sdk.Path("data_dir"), "files of the data directory cannot be read", "%v.", err)}
+	}
+	return append(delayWarnings(c, site), refusalWarnings(c, site)...)
 }

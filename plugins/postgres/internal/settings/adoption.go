@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package settings
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,28 +16,57 @@ import (
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
-// PreviewAdoption implements the service.
-func (s *Server) PreviewAdoption(
-	ctx context.Context,
-	_ *pluginv1.PreviewAdoptionRequest,
-) (*pluginv1.PreviewAdoptionResponse, error) {
-	c := s.currentConfig()
-	i, err := instance.Open(ctx, c)
-	if session.IsRefusal(err) {
-		return &pluginv1.PreviewAdoptionResponse{
-			LoginProblem:    err.Error(),
-			MissingHbaLines: []string{"local all " + c.Superuser.Username + " peer"},
-		}, nil
+// Adopt keeps the settings of a server that somebody else started, and its pg_hba.conf and
+// pg_ident.conf. It gets the paths of the files that the server reads.
+func (s *Keeper) Adopt(ctx context.Context, i *instance.Session, configFile, hbaFile, identFile string) error {
+	elsewhere := !sameFile(configFile, filepath.Join(i.Config.DataDir, "postgresql.conf"))
+	if elsewhere || !pgconf.HasPgvigilConfig(i.Config) {
+		found, err := foundSettings(ctx, i)
+		if err != nil {
+			return err
+		}
+		if err := pgconf.AdoptSettings(i.Config, found, hbaFile, identFile); err != nil {
+			return err
+		}
+		if err := s.RecheckSite(ctx); err != nil {
+			return err
+		}
 	}
-	if err != nil {
-		return nil, toStatus(err)
+	if s.Intent().ConfigElsewhere == elsewhere {
+		return nil
 	}
-	defer i.Close()
-	out, err := previewAdoption(ctx, i)
-	return out, toStatus(err)
+	_, err := s.Change(i.Config, func(in *pgconf.Intent) { in.ConfigElsewhere = elsewhere })
+	return err
 }
 
-func previewAdoption(ctx context.Context, i *instance.Session) (*pluginv1.PreviewAdoptionResponse, error) {
+func sameFile(a, b string) bool {
+	x, err := os.Stat(a)
+	if err != nil {
+		return false
+	}
+	y, err := os.Stat(b)
+	return err == nil && os.SameFile(x, y)
+}
+
+// foundSettings returns the settings of the server's files and of its command line, without those
+// that a cluster cannot work with.
+func foundSettings(ctx context.Context, i *instance.Session) (found []pgconf.Setting, err error) {
+	sets, err := i.Query(ctx, `SELECT name, setting FROM pg_file_settings
+ WHERE error IS NULL AND sourcefile NOT LIKE '%/postgresql.auto.conf' ORDER BY seqno;
+SELECT name, current_setting(name) FROM pg_settings WHERE source = 'command line'`)
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range append(sets[0], sets[1]...) {
+		if config.WhyUnworkable(row[0], row[1]) == "" {
+			found = append(found, pgconf.Setting{Name: row[0], Value: row[1]})
+		}
+	}
+	return found, nil
+}
+
+// PreviewAdoption returns what an adoption of the server would change.
+func PreviewAdoption(ctx context.Context, i *instance.Session) (*pluginv1.PreviewAdoptionResponse, error) {
 	found, err := foundSettings(ctx, i)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package settings
 
 import (
 	"encoding/json"
@@ -26,24 +26,24 @@ type savedCertificates struct {
 	pgconf.HostCertificates
 }
 
-// keepingCertificates runs work that replaces the files of the data directory by those of another
+// KeepingCertificates runs work that replaces the files of the data directory by those of another
 // host. Afterwards the host has its own certificates again, also if the work failed.
-func (s *Server) keepingCertificates(c *config.Config, work func(pgconf.HostCertificates) error) error {
-	if err := s.saveCertificates(c, true); err != nil {
+func (s *Keeper) KeepingCertificates(c *config.Config, work func(pgconf.HostCertificates) error) error {
+	if err := s.SaveCertificates(c, true); err != nil {
 		return err
 	}
 	saved, err := loadCertificates(c)
 	if err == nil {
 		err = work(saved.HostCertificates)
 	}
-	if failed := s.restoreCertificates(c); failed != nil {
+	if failed := s.RestoreCertificates(c); failed != nil {
 		s.log.Warn("own certificates not restored; the next start tries again", "error", failed)
 	}
 	return err
 }
 
-// saveCertificates updates the copy. With displace, the files are about to be replaced.
-func (s *Server) saveCertificates(c *config.Config, displace bool) error {
+// SaveCertificates updates the copy. With displace, the files are about to be replaced.
+func (s *Keeper) SaveCertificates(c *config.Config, displace bool) error {
 	s.files.Lock()
 	defer s.files.Unlock()
 	saved, err := loadCertificates(c)
@@ -59,8 +59,8 @@ func (s *Server) saveCertificates(c *config.Config, displace bool) error {
 	return saved.store(c)
 }
 
-// restoreCertificates puts displaced certificates back. It does nothing if none are displaced.
-func (s *Server) restoreCertificates(c *config.Config) error {
+// RestoreCertificates puts displaced certificates back. It does nothing if none are displaced.
+func (s *Keeper) RestoreCertificates(c *config.Config) error {
 	s.files.Lock()
 	defer s.files.Unlock()
 	saved, err := loadCertificates(c)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package settings
 
 import (
 	"time"
@@ -45,7 +45,7 @@ func (s *latestSyncProof) forServer(m datadir.Postmaster) *syncProof {
 
 // currentSyncProof returns the proof for the server if the server's session still has the proven
 // value. Otherwise it returns nil.
-func (s *Server) currentSyncProof(m datadir.Postmaster, inSession string) *syncProof {
+func (s *Keeper) currentSyncProof(m datadir.Postmaster, inSession string) *syncProof {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := s.syncProof.forServer(m)
@@ -66,7 +66,7 @@ type syncChange struct {
 }
 
 // beginSyncChange forgets the proof for the server unless the proof is about the desired value.
-func (s *Server) beginSyncChange(m datadir.Postmaster, inSession, desired string) syncChange {
+func (s *Keeper) beginSyncChange(m datadir.Postmaster, inSession, desired string) syncChange {
 	before := s.currentSyncProof(m, inSession)
 	if before != nil && before.names == desired {
 		return syncChange{before: before, isProven: true}
@@ -76,7 +76,7 @@ func (s *Server) beginSyncChange(m datadir.Postmaster, inSession, desired string
 
 // forgetSyncProof forgets the proof. It returns the new count of changes, which a proof that begins
 // now must give to storeSyncProof.
-func (s *Server) forgetSyncProof() uint64 {
+func (s *Keeper) forgetSyncProof() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.syncProof.forget()
@@ -85,7 +85,7 @@ func (s *Server) forgetSyncProof() uint64 {
 
 // storeSyncProof stores a proof, and reports whether it did. It refuses if something was forgotten
 // since the count of changes was taken.
-func (s *Server) storeSyncProof(k syncProof, changes uint64) bool {
+func (s *Keeper) storeSyncProof(k syncProof, changes uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.syncProof.changes != changes {
@@ -97,21 +97,21 @@ func (s *Server) storeSyncProof(k syncProof, changes uint64) bool {
 }
 
 // SyncNamesInForce implements observe.Source.
-func (o observerSource) SyncNamesInForce(
+func (s *Keeper) SyncNamesInForce(
 	m datadir.Postmaster,
 	names string,
 	asked time.Time,
 ) (barrier wal.LSN, ok bool) {
-	o.s.mu.Lock()
-	defer o.s.mu.Unlock()
-	k := o.s.syncProof.forServer(m)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	k := s.syncProof.forServer(m)
 	switch {
 	case k == nil:
 		return 0, false
 	case k.names == names:
 		return k.barrier, true
 	case asked.After(k.at):
-		o.s.syncProof.forget()
+		s.syncProof.forget()
 	}
 	return 0, false
 }

@@ -1,24 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package settings
 
 import (
-	"context"
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/observe"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
-	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
-// detachedStart describes a server that this plugin started detached, which means as a standby
+// DetachedStart describes a server that this plugin started detached, which means as a standby
 // without an upstream. All processes of the server read their settings from files that named no
 // upstream, no restore_command and these synchronous standbys. So the server has received no WAL
 // since its start, and its WAL ends where it ended before the start. The plugin knows this without
@@ -27,14 +21,14 @@ import (
 // The plugin also keeps this knowledge in a file, so that a new process of the plugin can continue
 // a promotion. The file is removed before any of this changes. If the file is missing and the
 // server accepts no session, the server must be stopped.
-type detachedStart struct {
+type DetachedStart struct {
 	PID        int    `json:"pid"`
 	StartTicks uint64 `json:"start_ticks"`
 	StartUnix  int64  `json:"start_unix"`
-	// SyncNames is synchronous_standby_names at the start. syncNamesChanged is true if the value
+	// SyncNames is synchronous_standby_names at the start. SyncNamesChanged is true if the value
 	// was changed since.
 	SyncNames        string `json:"synchronous_standby_names"`
-	syncNamesChanged bool
+	SyncNamesChanged bool   `json:"-"`
 	// End is where the WAL on disk ended before the start. It is zero if that is not known.
 	End datadir.WALEnd `json:"end"`
 	// ControlWritten is when pg_control was last written before the start.
@@ -49,8 +43,8 @@ const detachedStartFile = "detached_start.json"
 
 // loadDetachedStart reads what an earlier process of the plugin knew about its last detached start.
 // It returns nil if that process knew nothing.
-func loadDetachedStart(c *config.Config) *detachedStart {
-	b := &detachedStart{}
+func loadDetachedStart(c *config.Config) *DetachedStart {
+	b := &DetachedStart{}
 	if found, _ := pgconf.ReadJSON(filepath.Join(c.RunDir, detachedStartFile), b); !found {
 		return nil
 	}
@@ -58,7 +52,7 @@ func loadDetachedStart(c *config.Config) *detachedStart {
 }
 
 // save stores the knowledge for the next process of the plugin.
-func (b *detachedStart) save(c *config.Config) error {
+func (b *DetachedStart) save(c *config.Config) error {
 	raw, err := json.Marshal(b)
 	if err == nil {
 		_, err = pgconf.WriteFile(c.OS, filepath.Join(c.RunDir, detachedStartFile), raw)
@@ -67,73 +61,38 @@ func (b *detachedStart) save(c *config.Config) error {
 }
 
 // isAbout reports whether the knowledge is about this server.
-func (b *detachedStart) isAbout(m datadir.Postmaster) bool {
+func (b *DetachedStart) isAbout(m datadir.Postmaster) bool {
 	return b.PID == m.PID && b.StartTicks == m.StartTicks && b.StartUnix == m.StartUnix
 }
 
-// autoConfTime returns when postgresql.auto.conf was last written.
-func autoConfTime(c *config.Config) time.Time {
-	info, err := os.Stat(filepath.Join(c.DataDir, "postgresql.auto.conf"))
-	if err != nil {
-		return time.Time{}
-	}
-	return info.ModTime()
-}
-
-// hasBegunRecovery reports whether the recovery of the server has begun. By then the server has
+// HasBegunRecovery reports whether the recovery of the server has begun. By then the server has
 // chosen its target timeline and has written its new state into pg_control. If a timeline were
 // reserved earlier, the server would choose it as its target. Recovery may begin late, because
 // PostgreSQL flushes the data directory first.
-func (b *detachedStart) hasBegunRecovery(c *config.Config) bool {
+func (b *DetachedStart) HasBegunRecovery(c *config.Config) bool {
 	state, at, err := datadir.ReadState(c.DataDir)
 	return err == nil && !at.Equal(b.ControlWritten) &&
 		(state == datadir.InCrashRecovery || state == datadir.InArchiveRecovery)
 }
 
-// walEndBeforeStart returns where the WAL on disk ends, or zero if that is not known. No process
-// may run in the data directory.
-func (s *Server) walEndBeforeStart(ctx context.Context, p *progress) datadir.WALEnd {
-	var last *observe.Snapshot
-	err := instance.Poll(ctx, 20*time.Millisecond, func() (done bool, err error) {
-		if last, err = s.observer.Refresh(ctx); err != nil || !last.IsReadingWAL() {
-			return true, err
-		}
-		p.setPhase("reading WAL", "")
-		return false, nil
-	})
-	if err != nil || !last.State.GetEmpty() || last.State.GetLsn() == 0 {
-		return datadir.WALEnd{}
-	}
-	return datadir.WALEnd{
-		LSN: last.LastRecordEnd, Timeline: last.State.GetTimeline(), Fragment: wal.LSN(last.State.GetLsn()),
-	}
-}
-
-// noteDetachedStart remembers that a server was started detached.
-func (s *Server) noteDetachedStart(c *config.Config, m datadir.Postmaster, n launchedServer) {
+// NoteDetachedStart remembers that a server was started detached. b is what was known before
+// the start.
+func (s *Keeper) NoteDetachedStart(c *config.Config, m datadir.Postmaster, b DetachedStart) {
 	s.files.Lock()
 	defer s.files.Unlock()
-	b := &detachedStart{
-		PID:             m.PID,
-		StartTicks:      m.StartTicks,
-		StartUnix:       m.StartUnix,
-		SyncNames:       n.syncNames,
-		End:             n.end,
-		ControlWritten:  n.controlWritten,
-		AutoConfWritten: n.autoConfWritten,
-	}
+	b.PID, b.StartTicks, b.StartUnix = m.PID, m.StartTicks, m.StartUnix
 	if err := b.save(c); err != nil {
 		s.log.Warn("a restart of pgvigil would stop a postgresql that accepts no connections yet", "error", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.detachedStart = b
+	s.detachedStart = &b
 }
 
 // updateDetachedStart updates what is known about the detached start when files are about to
 // change. If the server gets an upstream, this knowledge is no longer true and is dropped. The
 // caller holds s.files.
-func (s *Server) updateDetachedStart(c *config.Config, in pgconf.Intent) error {
+func (s *Keeper) updateDetachedStart(c *config.Config, in pgconf.Intent) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b := s.detachedStart
@@ -142,7 +101,7 @@ func (s *Server) updateDetachedStart(c *config.Config, in pgconf.Intent) error {
 	}
 	if b != nil && in.Upstream == nil {
 		changed := *b
-		changed.syncNamesChanged = true
+		changed.SyncNamesChanged = true
 		s.detachedStart = &changed
 	} else {
 		s.detachedStart = nil
@@ -150,13 +109,13 @@ func (s *Server) updateDetachedStart(c *config.Config, in pgconf.Intent) error {
 	return pgconf.RemoveIfExists(filepath.Join(c.RunDir, detachedStartFile))
 }
 
-// findDetachedStart returns what is known about a server that was started detached and still is
+// FindDetachedStart returns what is known about a server that was started detached and still is
 // detached. It returns nil for any other server.
-func (s *Server) findDetachedStart(c *config.Config, m datadir.Postmaster) *detachedStart {
+func (s *Keeper) FindDetachedStart(c *config.Config, m datadir.Postmaster) *DetachedStart {
 	s.mu.Lock()
 	b := s.detachedStart
 	s.mu.Unlock()
-	if b == nil || !b.isAbout(m) || !b.AutoConfWritten.Equal(autoConfTime(c)) {
+	if b == nil || !b.isAbout(m) || !b.AutoConfWritten.Equal(AutoConfTime(c)) {
 		return nil
 	}
 	if open, err := datadir.IsOpenPrimary(c.DataDir); err != nil || open {
@@ -167,30 +126,21 @@ func (s *Server) findDetachedStart(c *config.Config, m datadir.Postmaster) *deta
 
 // noteSyncProofOfDetachedStart notes that the synchronous_standby_names of a detached start is in
 // force in all processes. changes is the count of changes: see storeSyncProof.
-func (s *Server) noteSyncProofOfDetachedStart(c *config.Config, changes uint64) {
+func (s *Keeper) noteSyncProofOfDetachedStart(c *config.Config, changes uint64) {
 	m, running, err := datadir.FindPostmaster(c.DataDir)
 	if err != nil || !running {
 		return
 	}
-	if b := s.findDetachedStart(c, m); b != nil && !b.syncNamesChanged {
+	if b := s.FindDetachedStart(c, m); b != nil && !b.SyncNamesChanged {
 		s.storeSyncProof(syncProof{names: b.SyncNames, pid: m.PID, startTicks: m.StartTicks}, changes)
 	}
 }
 
 // WALEndWithoutUpstream implements observe.Source.
-func (o observerSource) WALEndWithoutUpstream(m datadir.Postmaster) (end datadir.WALEnd, ok bool) {
-	b := o.s.findDetachedStart(o.Config(), m)
+func (s *Keeper) WALEndWithoutUpstream(m datadir.Postmaster) (end datadir.WALEnd, ok bool) {
+	b := s.FindDetachedStart(s.Config(), m)
 	if b == nil {
 		return datadir.WALEnd{}, false
 	}
 	return b.End, true
-}
-
-// answerDetach returns the answer to Detach for a server that was started detached.
-func (s *Server) answerDetach(b *detachedStart) *pluginv1.DetachResponse {
-	return &pluginv1.DetachResponse{
-		Lsn:              uint64(b.End.Flushed()),
-		Timeline:         b.End.Timeline,
-		DoneAtBoottimeNs: s.observer.NoteWorkDone(),
-	}
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package settings
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
@@ -16,34 +15,10 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 )
 
-// autoConfWatch watches postgresql.auto.conf, which others write. If PostgreSQL refuses one line of
-// that file, no other setting comes into force either, not even pgvigil's own. Only
-// runBackgroundTasks uses this type.
-type autoConfWatch struct {
-	checkedVersion time.Time
-	busy           atomic.Bool
-}
-
-// checkIfChanged starts a check in the background if the file has changed since the last check.
-func (w *autoConfWatch) checkIfChanged(ctx context.Context, s *Server) {
-	c := s.currentConfig()
-	info, err := os.Stat(filepath.Join(c.DataDir, "postgresql.auto.conf"))
-	if err != nil || info.ModTime().Equal(w.checkedVersion) || !w.busy.CompareAndSwap(false, true) {
-		return
-	}
-	w.checkedVersion = info.ModTime()
-	s.wait.Go(func() {
-		defer w.busy.Store(false)
-		if err := s.checkAutoConf(ctx, c); err != nil {
-			s.log.Warn("postgresql.auto.conf could not be tested", "error", err)
-		}
-	})
-}
-
-// checkAutoConf removes the settings that PostgreSQL refuses from postgresql.auto.conf, and logs
+// CheckAutoConf removes the settings that PostgreSQL refuses from postgresql.auto.conf, and logs
 // them.
-func (s *Server) checkAutoConf(ctx context.Context, c *config.Config) error {
-	now, err := pgconf.NextStartSettings(c, s.currentSite())
+func (s *Keeper) CheckAutoConf(ctx context.Context, c *config.Config) error {
+	now, err := pgconf.NextStartSettings(c, s.Site())
 	if err != nil || len(now.Auto) == 0 {
 		return err
 	}
@@ -66,18 +41,18 @@ func (s *Server) checkAutoConf(ctx context.Context, c *config.Config) error {
 }
 
 // noteAutoRefusals notes lines removed from postgresql.auto.conf among the refused lines.
-func (s *Server) noteAutoRefusals(c *config.Config, why map[pgconf.Line]string) error {
+func (s *Keeper) noteAutoRefusals(c *config.Config, why map[pgconf.Line]string) error {
 	s.siteUse.Lock()
 	defer s.siteUse.Unlock()
-	return s.useSite(c, s.currentSite().WithAutoRefusals(why))
+	return s.useSite(c, s.Site().WithAutoRefusals(why))
 }
 
 // removeAutoLines removes lines from postgresql.auto.conf. It reads the file again, because others
 // may have changed it since the check.
-func (s *Server) removeAutoLines(c *config.Config, refused map[pgconf.Line]string) error {
+func (s *Keeper) removeAutoLines(c *config.Config, refused map[pgconf.Line]string) error {
 	s.files.Lock()
 	defer s.files.Unlock()
-	now, err := pgconf.NextStartSettings(c, s.currentSite())
+	now, err := pgconf.NextStartSettings(c, s.Site())
 	if err != nil {
 		return err
 	}
@@ -99,4 +74,13 @@ func withoutRefused(auto []string, refused map[pgconf.Line]string) []string {
 		_, out := refused[pgconf.Line{File: pgconf.Settings, Text: text}]
 		return out
 	})
+}
+
+// AutoConfTime returns when postgresql.auto.conf was last written, or the zero time.
+func AutoConfTime(c *config.Config) time.Time {
+	info, err := os.Stat(filepath.Join(c.DataDir, "postgresql.auto.conf"))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }

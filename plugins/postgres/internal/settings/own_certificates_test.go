@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package settings
 
 import (
 	"errors"
@@ -35,12 +35,12 @@ func TestCertificatesAfterInterruptions(t *testing.T) {
 	must(os.WriteFile(filepath.Join(c.DataDir, "postgresql.base.conf"), []byte("include 'tls.conf'\n"), 0o600))
 	must(os.WriteFile(filepath.Join(c.DataDir, "tls.conf"),
 		[]byte("ssl_key_file = '"+c.DataDir+"/tls/key of host'\nssl_crl_dir = 'tls/lists'\n"), 0o600))
-	s := New(slog.New(slog.DiscardHandler))
+	s := New(slog.New(slog.DiscardHandler), nil)
 
-	must(errors.Join(s.saveCertificates(c, true), datadir.Rewinding.Set(c, c.DataDir), s.restoreCertificates(c)))
+	must(errors.Join(s.SaveCertificates(c, true), datadir.Rewinding.Set(c, c.DataDir), s.RestoreCertificates(c)))
 	writeAll("foreign") // pg_rewind has outlived the plugin
-	must(errors.Join(s.saveCertificates(c, true), os.RemoveAll(filepath.Join(c.DataDir, "tls"))))
-	must(errors.Join(datadir.Rewinding.Clear(c), s.saveCertificates(c, false), s.restoreCertificates(c)))
+	must(errors.Join(s.SaveCertificates(c, true), os.RemoveAll(filepath.Join(c.DataDir, "tls"))))
+	must(errors.Join(datadir.Rewinding.Clear(c), s.SaveCertificates(c, false), s.RestoreCertificates(c)))
 	for _, name := range names {
 		if got, err := os.ReadFile(filepath.Join(c.DataDir, name)); string(got) != "own" {
 			t.Errorf("%s: %q %v", name, got, err)
@@ -48,7 +48,7 @@ func TestCertificatesAfterInterruptions(t *testing.T) {
 	}
 
 	writeAll("renewed")
-	must(s.restoreCertificates(c))
+	must(s.RestoreCertificates(c))
 	if got, err := os.ReadFile(filepath.Join(c.DataDir, "server.key")); string(got) != "renewed" {
 		t.Errorf("after a renewal: %q %v", got, err)
 	}
