@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/roles"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 )
 
@@ -78,11 +78,10 @@ func initdbCommand(c *config.Config, dir string, version uint32) *exec.Cmd {
 // createRoles creates the roles in single-user mode. So nobody can connect before the roles exist,
 // and no password appears on a command line.
 func createRoles(ctx context.Context, c *config.Config, dir string) error {
-	sql, err := RoleStatements(c, map[string]bool{c.Superuser.Username: false})
+	sql, err := roles.BootstrapStatements(c)
 	if err != nil {
 		return err
 	}
-	sql = slices.Concat([]string{"SET synchronous_commit = on"}, sql, OwnRoleStatements(false))
 	args := append([]string{"--single", "-D", dir, "-c", "log_statement=none", "-c", "log_min_duration_statement=-1",
 		"-c", "log_min_error_statement=panic", "-c", "exit_on_error=on"}, capacityArguments(c)...)
 	cmd := c.OS.Command(c.ProgramPath("postgres"), append(args, "postgres")...)

@@ -34,9 +34,6 @@ type backgroundTasks struct {
 	primaryPID int32 // the last server that was a primary
 	autoConf   autoConfWatch
 	certs      certificateWatch
-	roles      roleCheckTimes
-	password   roleTask
-	pooler     roleTask
 	delay      delayWatch
 	slot       slotWatch
 	silent     silentClients
@@ -63,11 +60,7 @@ func (b *backgroundTasks) runDueTasks(ctx context.Context, s *Server, st *plugin
 			s.wait.Go(func() { s.checkpointAfterPromotion(ctx) })
 		}
 	}
-	b.roles.repairWhenDue(ctx, s, st)
-	if st.GetRole() == pluginv1.Role_ROLE_PRIMARY {
-		b.password.runWhenDue(ctx, s, "replication", s.rotateReplicationPassword)
-		b.pooler.runWhenDue(ctx, s, "pooler", s.repairPoolerRole)
-	}
+	s.roles.Maintain(ctx, st, s.settings.Intent().Slots)
 	b.delay.suspendIfNeeded(ctx, s, st)
 	if st.GetRole() == pluginv1.Role_ROLE_STANDBY {
 		if st.GetUpstream() != "" {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/roles"
 	"github.com/pgvigil/pgvigil/plugins/sdk"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -18,7 +19,7 @@ func (s *Server) Validate(ctx context.Context, in sdk.Config) []*pluginv1.Diagno
 	if sdk.HasErrors(found) {
 		return found
 	}
-	found = append(found, plainPasswordWarnings(ctx, c)...)
+	found = append(found, roles.PlainPasswordWarnings(ctx, c)...)
 	return append(found, s.settings.Validate(ctx, c)...)
 }
 
@@ -87,7 +88,7 @@ func (s *Server) loadState(c *config.Config) *pluginv1.Diagnostic {
 	if err != nil {
 		return sdk.Errorf(nil, "state cannot be read", "%v.", err)
 	}
-	if err := rememberFirstPassword(c); err != nil { // a full disk must not prevent the start
+	if err := roles.RememberFirstPassword(c); err != nil { // a full disk must not prevent the start
 		s.log.Warn("a change of the replication password may go unnoticed", "error", err)
 	}
 	s.mu.Lock()

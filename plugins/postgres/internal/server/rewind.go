@@ -4,6 +4,8 @@ package server
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
@@ -43,4 +45,28 @@ func (s *Server) Rewind(req *pluginv1.RewindRequest, out stream) error {
 		})
 		return s.escalateLoginRefusal(err, time.Now())
 	})
+}
+
+// copyAfter is how long a source may refuse every login for a rewind. After that the data are
+// cloned instead, which needs no such login.
+const copyAfter = time.Hour
+
+// escalateLoginRefusal changes the error of a rewind if the source has refused every login for a
+// rewind for a long time. The error then says that only a clone helps. But if the histories have
+// not diverged, it returns nil: the standby keeps its data and follows the source.
+func (s *Server) escalateLoginRefusal(err error, now time.Time) error {
+	if !errors.Is(err, rewind.ErrLoginRefused) {
+		s.loginRefusedSince = time.Time{}
+		return err
+	}
+	if s.loginRefusedSince.IsZero() {
+		s.loginRefusedSince = now
+	}
+	switch {
+	case now.Sub(s.loginRefusedSince) < copyAfter:
+		return err
+	case errors.Is(err, rewind.ErrSameTimelines):
+		return nil
+	}
+	return fmt.Errorf("%w: %w", rewind.ErrNeedsClone, err)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/observe"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/rewind"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/roles"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/selftest"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 	"github.com/pgvigil/pgvigil/plugins/sdk"
@@ -25,6 +26,7 @@ type Server struct {
 	log      *slog.Logger
 	observer *observe.Observer
 	settings *settings.Keeper
+	roles    *roles.Keeper
 	// longCall contains a token while a long call runs.
 	longCall chan struct{}
 	// rewinding is true while the long call is a rewind.
@@ -42,11 +44,10 @@ type Server struct {
 	// adoptedPID is the last server that was found running without the launcher.
 	adoptedPID atomic.Int64
 
-	mu             sync.Mutex
-	epochs         *sdk.Epochs
-	trouble        string
-	logStart       int64
-	lastRoleRepair roleRepair
+	mu       sync.Mutex
+	epochs   *sdk.Epochs
+	trouble  string
+	logStart int64
 
 	cancel context.CancelFunc
 	wait   sync.WaitGroup
@@ -58,6 +59,7 @@ func New(log *slog.Logger) *Server {
 	source := &observerSource{s: s}
 	s.observer = observe.New(source)
 	s.settings = settings.New(log, s.observer)
+	s.roles = roles.New(log, s.settings.Config, &s.spare, s.observer.Wake)
 	source.Keeper = s.settings
 	return s
 }
@@ -76,6 +78,9 @@ type observerSource struct {
 	*settings.Keeper
 	s *Server
 }
+
+// RoleRepair implements observe.Source.
+func (o observerSource) RoleRepair() string { return o.s.roles.RoleRepair() }
 
 // StartFailure implements observe.Source.
 func (o observerSource) StartFailure() (string, int64) {

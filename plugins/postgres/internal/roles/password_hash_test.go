@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package initdb
+package roles
 
 import (
 	"encoding/base64"
@@ -23,15 +23,15 @@ func TestScramExampleOfRFC7677(t *testing.T) {
 }
 
 func TestMatches(t *testing.T) {
-	fresh, err := ScramVerifier("secret")
+	fresh, err := scramVerifier("secret")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, stored := range []string{fresh, md5Verifier("postgres", "secret")} {
-		if !MatchesPassword(stored, config.Account{Username: "postgres", Password: "secret"}) {
+		if !matchesPassword(stored, config.Account{Username: "postgres", Password: "secret"}) {
 			t.Errorf("%s is not the password", stored)
 		}
-		if MatchesPassword(stored, config.Account{Username: "postgres", Password: "other"}) {
+		if matchesPassword(stored, config.Account{Username: "postgres", Password: "other"}) {
 			t.Errorf("%s is another password", stored)
 		}
 	}

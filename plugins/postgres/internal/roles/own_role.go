@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package roles
 
 import (
 	"context"
@@ -8,44 +8,19 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/initdb"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
-	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
 // ownRoleInterval is how often pgvigil's own role is checked on a primary.
 const ownRoleInterval = time.Minute
 
-// roleCheckTimes contains the times when the roles that pgvigil needs were last checked. Only
-// runBackgroundTasks uses this type.
-type roleCheckTimes struct{ own, replication time.Time }
-
-// repairWhenDue checks and repairs the roles of a primary when it is time.
-func (t *roleCheckTimes) repairWhenDue(ctx context.Context, s *Server, st *pluginv1.ObserveResponse) {
-	now := time.Now()
-	switch st.GetRole() {
-	case pluginv1.Role_ROLE_STANDBY:
-		// Do not check the roles in the first moments after a promotion.
-		t.own, t.replication = now, now.Add(time.Second-replicationRoleInterval)
-	case pluginv1.Role_ROLE_PRIMARY:
-		if now.Sub(t.own) > ownRoleInterval {
-			t.own = now
-			s.repairOwnRole(ctx)
-		}
-		if now.Sub(t.replication) > replicationRoleInterval && s.missesMember(st) {
-			t.replication = now
-			s.repairReplicationRole(ctx)
-		}
-	}
-}
-
 // repairOwnRole creates pgvigil's own role on a primary that does not have it. The role is missing
 // if an earlier version of pgvigil created the cluster, or if pgvigil has adopted the server. If
 // somebody took rights away from the role, the role gets them back.
-func (s *Server) repairOwnRole(ctx context.Context) {
+func (s *Keeper) repairOwnRole(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	i, err := s.spare.Connect(ctx, s.settings.Config())
+	i, err := s.spare.Connect(ctx, s.config())
 	if err != nil {
 		return // the next round tries again
 	}
@@ -75,7 +50,7 @@ SELECT count(*) > 0 FROM pg_hba_file_rules WHERE user_name = '{`+config.OwnRole+
 	var sql []string
 	if guarded && !fit {
 		there := len(role) > 0 && len(renames) == 0
-		sql = append(renames, initdb.OwnRoleStatements(there)...)
+		sql = append(renames, ownRoleStatements(there)...)
 	}
 	_, err = i.Query(ctx, strings.Join(append(sql, "COMMIT"), "; "))
 	return len(sql) > 0, err

@@ -1,19 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package roles
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/initdb"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/rewind"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -24,9 +20,6 @@ const (
 	replicationRoleInterval = 10 * time.Second
 	// repairShownFor is how long operators are shown a repair.
 	repairShownFor = time.Hour
-	// copyAfter is how long a source may refuse every login for a rewind. After that the data are
-	// cloned instead, which needs no such login.
-	copyAfter = time.Hour
 )
 
 // roleRepair is the last repair of the replication role.
@@ -37,8 +30,8 @@ type roleRepair struct {
 
 // missesMember reports whether the primary has a replication slot for a member that does not
 // stream.
-func (s *Server) missesMember(st *pluginv1.ObserveResponse) bool {
-	return slices.ContainsFunc(s.settings.Intent().Slots, func(slot string) bool {
+func missesMember(st *pluginv1.ObserveResponse, slots []string) bool {
+	return slices.ContainsFunc(slots, func(slot string) bool {
 		return !slices.ContainsFunc(
 			st.GetSenders(),
 			func(w *pluginv1.Sender) bool { return pgconf.SlotName(w.GetMember()) == slot },
@@ -48,13 +41,11 @@ func (s *Server) missesMember(st *pluginv1.ObserveResponse) bool {
 
 // repairReplicationRole gives the replication role what it lacks. All members log in to a primary
 // with this role.
-func (s *Server) repairReplicationRole(ctx context.Context) {
+func (s *Keeper) repairReplicationRole(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	i, err := instance.Open(
-		ctx,
-		s.settings.Config(),
-	) // use the database in which the members log in, because rights on functions belong to one database
+	// Use the database in which the members log in, because rights on functions belong to one database.
+	i, err := instance.Open(ctx, s.config())
 	if err != nil {
 		return // the next round tries again
 	}
@@ -70,20 +61,16 @@ func (s *Server) repairReplicationRole(ctx context.Context) {
 	}
 	what := strings.Join(done, "; ")
 	s.log.Warn("replication role repaired, so that other members can log in", "role", role, "given", what)
-	s.mu.Lock()
-	s.lastRoleRepair = roleRepair{"role " + role + " was given what other members need to log in: " + what, time.Now()}
-	s.mu.Unlock()
-	s.observer.Wake()
+	s.lastRepair.Store(&roleRepair{"role " + role + " was given what other members need to log in: " + what, time.Now()})
+	s.wake()
 }
 
 // RoleRepair implements observe.Source.
-func (o observerSource) RoleRepair() string {
-	o.s.mu.Lock()
-	defer o.s.mu.Unlock()
-	if time.Since(o.s.lastRoleRepair.at) > repairShownFor {
-		return ""
+func (s *Keeper) RoleRepair() string {
+	if last := s.lastRepair.Load(); last != nil && time.Since(last.at) <= repairShownFor {
+		return last.what
 	}
-	return o.s.lastRoleRepair.what
+	return ""
 }
 
 // missingRightsSQL asks for the statements that give the replication role what it lacks in this
@@ -124,9 +111,9 @@ func repairReplicationRole(ctx context.Context, i *instance.Session) (done []str
 	has := map[string]bool{i.Config.Superuser.Username: true, i.Config.Rewind.Username: true}
 	delete(has, role.Username)
 	if len(passwords) > 0 {
-		has[role.Username] = role.Password == "" || initdb.AllowsRemoteLogin(i.Config, passwords[0][0], role)
+		has[role.Username] = role.Password == "" || allowsRemoteLogin(i.Config, passwords[0][0], role)
 	}
-	secret, err := initdb.RoleStatements(i.Config, has)
+	secret, err := roleStatements(i.Config, has)
 	if err != nil {
 		return nil, err
 	}
@@ -139,24 +126,4 @@ func repairReplicationRole(ctx context.Context, i *instance.Session) (done []str
 		done = append(done, "PASSWORD as configured")
 	}
 	return done, err
-}
-
-// escalateLoginRefusal changes the error of a rewind if the source has refused every login for a
-// rewind for a long time. The error then says that only a clone helps. But if the histories have
-// not diverged, it returns nil: the standby keeps its data and follows the source.
-func (s *Server) escalateLoginRefusal(err error, now time.Time) error {
-	if !errors.Is(err, rewind.ErrLoginRefused) {
-		s.loginRefusedSince = time.Time{}
-		return err
-	}
-	if s.loginRefusedSince.IsZero() {
-		s.loginRefusedSince = now
-	}
-	switch {
-	case now.Sub(s.loginRefusedSince) < copyAfter:
-		return err
-	case errors.Is(err, rewind.ErrSameTimelines):
-		return nil
-	}
-	return fmt.Errorf("%w: %w", rewind.ErrNeedsClone, err)
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package roles
 
 import (
 	"context"
@@ -60,7 +60,7 @@ UNION ALL SELECT 'REVOKE CREATE ON SCHEMA pgvigil FROM ' || coalesce(nullif(gran
 
 // repairPoolerRole creates or repairs the role and the function with which a pooler looks up
 // passwords. It does nothing without a pooler block.
-func (s *Server) repairPoolerRole(ctx context.Context, c *config.Config) error {
+func (s *Keeper) repairPoolerRole(ctx context.Context, c *config.Config) error {
 	if c.Pooler == nil {
 		return nil
 	}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package roles
 
 import (
 	"strings"
@@ -41,7 +41,7 @@ func TestPlainPasswordWarnings(t *testing.T) {
 				x.want = ""
 			}
 			var got []string
-			for _, d := range plainPasswordWarnings(t.Context(), c) {
+			for _, d := range PlainPasswordWarnings(t.Context(), c) {
 				got = append(got, d.GetPath()[0])
 			}
 			if strings.Join(got, " ") != x.want {

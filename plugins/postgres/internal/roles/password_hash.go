@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package initdb
+package roles
 
 import (
 	"crypto/hmac"
@@ -22,8 +22,8 @@ const (
 	scramSalt       = 16
 )
 
-// ScramVerifier returns what PostgreSQL stores for a password, with a new random salt.
-func ScramVerifier(password string) (string, error) {
+// scramVerifier returns what PostgreSQL stores for a password, with a new random salt.
+func scramVerifier(password string) (string, error) {
 	salt := make([]byte, scramSalt)
 	_, _ = rand.Read(salt) // rand.Read never fails
 	return hashScram(password, salt, scramIterations)
@@ -45,9 +45,9 @@ func hashScram(password string, salt []byte, iterations int) (string, error) {
 	), nil
 }
 
-// MatchesPassword reports whether the verifier that PostgreSQL stores for a role belongs to the
+// matchesPassword reports whether the verifier that PostgreSQL stores for a role belongs to the
 // account's password.
-func MatchesPassword(stored string, a config.Account) bool {
+func matchesPassword(stored string, a config.Account) bool {
 	var salt string
 	var iterations int
 	if n, _ := fmt.Sscanf(strings.Replace(stored, "$", " ", 1), "SCRAM-SHA-256 %d:%s", &iterations, &salt); n == 2 {
@@ -62,11 +62,11 @@ func MatchesPassword(stored string, a config.Account) bool {
 	return stored == md5Verifier(a.Username, a.Password)
 }
 
-// AllowsRemoteLogin reports whether an account can log in from another member with the verifier
+// allowsRemoteLogin reports whether an account can log in from another member with the verifier
 // that PostgreSQL stores for its role. Members refuse an MD5 login unless the configuration chooses
 // MD5.
-func AllowsRemoteLogin(c *config.Config, stored string, a config.Account) bool {
-	return MatchesPassword(stored, a) && (c.InitDB.Auth == "md5" || !strings.HasPrefix(stored, "md5"))
+func allowsRemoteLogin(c *config.Config, stored string, a config.Account) bool {
+	return matchesPassword(stored, a) && (c.InitDB.Auth == "md5" || !strings.HasPrefix(stored, "md5"))
 }
 
 func hmacSHA256(key []byte, text string) []byte {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package roles
 
 import (
 	"context"
@@ -14,10 +14,10 @@ import (
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
-// plainPasswordWarnings returns a warning for each role whose password a false server can get. The
+// PlainPasswordWarnings returns a warning for each role whose password a false server can get. The
 // programs of PostgreSQL 13 to 15 send the password in plain text to a server that asks for it,
 // unless the connection has to use TLS.
-func plainPasswordWarnings(ctx context.Context, c *config.Config) []*pluginv1.Diagnostic {
+func PlainPasswordWarnings(ctx context.Context, c *config.Config) []*pluginv1.Diagnostic {
 	const firstSafeVersion = 16_00_00
 	version, err := datadir.ProgramVersion(ctx, c)
 	if err != nil || version >= firstSafeVersion || isOnlyLocal(c.ListenAddresses) {
