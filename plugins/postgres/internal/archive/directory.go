@@ -3,6 +3,7 @@
 package archive
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
@@ -152,4 +155,16 @@ func (d Directory) checkSegment(dir string, segment uint64) error {
 	r := wal.Reader{Dir: dir, SegmentSize: d.SegmentSize, Timeline: d.Timeline, History: d.History}
 	defer r.Close()
 	return r.CheckSegment(segment)
+}
+
+// ReadDirectory describes pg_wal with the newest timeline that the server can reach. It also returns
+// the content of pg_control.
+func ReadDirectory(ctx context.Context, c *config.Config) (Directory, datadir.Control, error) {
+	k, err := datadir.ReadControl(ctx, c, c.DataDir)
+	if err != nil {
+		return Directory{}, k, err
+	}
+	d := Directory{Path: c.WALDir(), Owner: c.OS, SystemID: k.SystemID, SegmentSize: k.SegmentSize}
+	d.Timeline, d.History, err = datadir.RecoveryTimeline(d.Path, k)
+	return d, k, err
 }

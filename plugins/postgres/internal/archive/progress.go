@@ -78,9 +78,9 @@ func LoadProgress(c *config.Config) Progress {
 	return p
 }
 
-// Store stores the progress durably, and returns what it stored. A primary that removes an archived
+// store stores the progress durably, and returns what it stored. A primary that removes an archived
 // segment while it lists its files seems to go back. The stored progress does not.
-func (p Progress) Store(c *config.Config) (Progress, error) {
+func (p Progress) store(c *config.Config) (Progress, error) {
 	if !p.IsKnown() {
 		return p, pgconf.RemoveIfExists(c.StatePath(progressFile))
 	}
@@ -108,4 +108,9 @@ func (p Progress) along(d Directory) Progress {
 	}
 	p.NextSegment = min(p.NextSegment, fork.SegmentNumber(d.SegmentSize))
 	return p
+}
+
+// FirstUnarchived returns the position from which the archive still needs WAL.
+func FirstUnarchived(p Progress, d Directory) wal.LSN {
+	return wal.LSN(p.NextSegment * d.SegmentSize)
 }

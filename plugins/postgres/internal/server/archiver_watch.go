@@ -92,7 +92,7 @@ func (w *archiverWatch) runRound(ctx context.Context, s *Server) (time.Duration,
 	case now == nil:
 		return keepWALInterval, err
 	case w.interrupted:
-		s.observer.SetWarning(archiverTopic, interruptedArchiving)
+		s.observer.SetWarning(archiverTopic, archive.InterruptedWarning)
 		return gapInterval, err
 	case !now.enabled && err == nil:
 		s.observer.SetWarning(archiverTopic, "")
@@ -118,7 +118,7 @@ func (w *archiverWatch) noteProgress(ctx context.Context, s *Server, i *instance
 		return nil, err
 	}
 	if w.queue == nil {
-		d, _, err := walDirectory(ctx, i.Config)
+		d, _, err := archive.ReadDirectory(ctx, i.Config)
 		if err != nil {
 			return nil, err
 		}
@@ -132,17 +132,17 @@ func (w *archiverWatch) noteProgress(ctx context.Context, s *Server, i *instance
 	if err != nil {
 		return &now, err
 	}
-	var mode archiveMode
+	var mode archive.Mode
 	if !now.enabled {
-		if mode, err = readArchiveMode(ctx, i); err != nil {
+		if mode, err = archive.ReadMode(ctx, i.Conn); err != nil {
 			return &now, err
 		}
 	}
 	progress.Own = true
-	if progress, w.interrupted, err = storeProgress(i.Config, progress, mode); err != nil {
+	if progress, w.interrupted, err = archive.StoreProgress(i.Config, progress, mode); err != nil {
 		return &now, err
 	}
-	return &now, s.keepUnarchived(ctx, i, progress, w.queue.Dir)
+	return &now, s.slots.KeepUnarchived(ctx, i, progress, w.queue.Dir)
 }
 
 // prompt gives the archiver its next file. It also completes the segment in which the timeline

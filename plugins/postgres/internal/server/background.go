@@ -19,12 +19,10 @@ const logInterval = 30 * time.Second
 
 // runBackgroundTasks does the work that no call asks for, until ctx ends.
 func (s *Server) runBackgroundTasks(ctx context.Context) {
-	s.wait.Go(func() { s.keepWAL(ctx) })
 	tasks := backgroundTasks{logChecked: time.Now()}
 	for last := range s.observer.Snapshots(ctx) {
 		if last.IsRunning() {
 			tasks.runDueTasks(ctx, s, last.State)
-			tasks.slot.checkIfCutOff(ctx, s, last)
 		}
 	}
 }
@@ -35,7 +33,6 @@ type backgroundTasks struct {
 	autoConf   autoConfWatch
 	certs      certificateWatch
 	delay      delayWatch
-	slot       slotWatch
 	silent     silentClients
 
 	logChecked, settingsCompared time.Time

@@ -104,7 +104,9 @@ func (s *Server) startBackground() {
 	s.wait.Go(func() { s.observer.Run(ctx) })
 	s.wait.Go(func() { s.runBackgroundTasks(ctx) })
 	s.wait.Go(func() { s.settings.Guard(ctx) })
-	s.guardReplication(ctx)
+	s.wait.Go(func() { s.guardReplication(ctx) })
+	s.wait.Go(func() { s.slots.Run(ctx) })
+	s.wait.Go(func() { s.keepWAL(ctx) })
 	s.wait.Go(func() { s.watchHostFiles(ctx) })
 	s.wait.Go(func() { s.watchRestoreCommand(ctx) })
 }

@@ -72,9 +72,9 @@ func (s *Server) findHindrances(ctx context.Context, stop plannedStop) ([]*plugi
 	if err != nil {
 		return nil, err
 	}
-	slots, err := s.readForeignSlots(ctx, i)
+	foreign, err := s.slots.ReadForeign(ctx, i)
 	if err != nil || standby {
-		return slotsLostByCopy(i.Config, slots), err
+		return severeFirst(foreign.LostByCopy(i.Config)), err
 	}
 	answer, err := i.Query(ctx, hindrancesSQL+";\n"+databasesSQL)
 	if err != nil {
@@ -87,7 +87,7 @@ func (s *Server) findHindrances(ctx context.Context, stop plannedStop) ([]*plugi
 	unlogged := make(chan []*pluginv1.Hindrance, 1)
 	go func() { unlogged <- findUnloggedTables(limited, i, answer[1]) }()
 	if !stop.inPlace {
-		found = append(found, slotsLeftBehind(limited, i.Config, slots, stop.successors)...)
+		found = append(found, foreign.LeftBehind(limited, i.Config, stop.successors)...)
 	}
 	return severeFirst(append(found, <-unlogged...)), nil
 }

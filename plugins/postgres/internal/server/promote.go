@@ -11,6 +11,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/slots"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -78,7 +79,7 @@ func (s *Server) applyBeforeOpening(
 	)
 	defer cancel()
 	err := s.applyState(limited, i, settings.Desired{
-		Slots: slotNames(req.GetMembers()), SyncNames: req.GetSynchronousStandbyNames(), BlockCommits: blockCommits,
+		Slots: slots.Names(req.GetMembers()), SyncNames: req.GetSynchronousStandbyNames(), BlockCommits: blockCommits,
 		ProveSync: true, Detach: true,
 	})
 	var slots *slotError

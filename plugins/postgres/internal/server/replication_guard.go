@@ -10,24 +10,18 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/observe"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/slots"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
 // closeWatchInterval is how often the server is asked while a quick reaction may be needed.
 const closeWatchInterval = 200 * time.Millisecond
 
-// guardReplication starts the tasks that look after replication clients. They end with ctx. The
-// task for the copies of slots runs by itself, because it may wait for other hosts.
+// guardReplication looks after the replication clients until ctx ends.
 func (s *Server) guardReplication(ctx context.Context) {
-	s.wait.Go(func() {
-		var g replicationGuard
-		defer g.watchClosely(s, false)
-		s.observer.AfterEachAnswer(ctx, func(st *pluginv1.ObserveResponse, r *observe.Replication) { g.react(s, st, r) })
-	})
-	s.wait.Go(func() {
-		var k copyKeeper
-		s.observer.AfterEachAnswer(ctx, func(st *pluginv1.ObserveResponse, r *observe.Replication) { k.keep(ctx, s, st, r) })
-	})
+	var g replicationGuard
+	defer g.watchClosely(s, false)
+	s.observer.AfterEachAnswer(ctx, func(st *pluginv1.ObserveResponse, r *observe.Replication) { g.react(s, st, r) })
 }
 
 // replicationGuard withholds the names of namesakes, and chooses the standbys that consumers wait
@@ -35,7 +29,7 @@ func (s *Server) guardReplication(ctx context.Context) {
 // for. So the guard needs no proof, and leaves the supervisor's proof as it is.
 type replicationGuard struct {
 	namesakes namesakeMemory
-	slots     slotChooser
+	slots     slots.Chooser
 	// mustReload stays true until the server was told about the changed files.
 	mustReload bool
 	// unsubscribe ends the close watch. It is nil if there is none.
@@ -48,7 +42,7 @@ func (g *replicationGuard) react(s *Server, st *pluginv1.ObserveResponse, r *obs
 	hasConsumers := isPrimary && in.HoldsConsumers && len(r.FailoverSlots) > 0
 	var preferred []string
 	if hasConsumers {
-		preferred = g.slots.choose(in, r)
+		preferred = g.slots.Choose(in, r)
 	}
 	g.mustReload = g.mustReload || !slices.Equal(withheld, in.Withheld) || !slices.Equal(preferred, in.PreferredSlots)
 	if c := s.settings.Config(); g.mustReload && pgconf.HasPgvigilConfig(c) {

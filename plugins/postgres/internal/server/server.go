@@ -16,6 +16,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/roles"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/selftest"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/slots"
 	"github.com/pgvigil/pgvigil/plugins/sdk"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -27,6 +28,7 @@ type Server struct {
 	observer *observe.Observer
 	settings *settings.Keeper
 	roles    *roles.Keeper
+	slots    *slots.Keeper
 	// longCall contains a token while a long call runs.
 	longCall chan struct{}
 	// rewinding is true while the long call is a rewind.
@@ -60,6 +62,7 @@ func New(log *slog.Logger) *Server {
 	s.observer = observe.New(source)
 	s.settings = settings.New(log, s.observer)
 	s.roles = roles.New(log, s.settings.Config, &s.spare, s.observer.Wake)
+	s.slots = slots.New(log, s.settings, s.observer, &s.spare)
 	source.Keeper = s.settings
 	return s
 }

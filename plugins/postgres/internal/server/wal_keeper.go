@@ -8,8 +8,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/archive"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/slots"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -20,15 +19,8 @@ const keepWALInterval = 2 * time.Second
 const (
 	archiverTopic   = "archive: archiver"
 	archiveGapTopic = "archive: gap"
-	keptWALTopic    = "archive: kept WAL"
 	inheritedTopic  = "archive: inherited WAL"
 )
-
-// walKeeper does the work for one server in one role.
-type walKeeper interface {
-	// runRound does what is due, and returns the time until the next round.
-	runRound(ctx context.Context, s *Server) (time.Duration, error)
-}
 
 // serverRole identifies a server in a role. The zero value says that no server runs.
 type serverRole struct {
@@ -40,7 +32,7 @@ type serverRole struct {
 // It waits for other hosts and for the site's commands, so it is not one of the background tasks.
 func (s *Server) keepWAL(ctx context.Context) {
 	var current serverRole
-	var keeper walKeeper
+	var round func(context.Context) (pause time.Duration, err error)
 	var due time.Time
 	var lastError string
 	for {
@@ -50,15 +42,15 @@ func (s *Server) keepWAL(ctx context.Context) {
 			now = serverRole{last.State.GetPostmasterPid(), last.State.GetRole()}
 		}
 		if now != current {
-			current, keeper, due = now, newWALKeeper(now.role), time.Time{}
-			for _, topic := range []string{archiverTopic, archiveGapTopic, keptWALTopic} {
+			current, round, due = now, s.newWALRound(now.role), time.Time{}
+			for _, topic := range []string{archiverTopic, archiveGapTopic, slots.KeptWALTopic} {
 				s.observer.SetWarning(topic, "")
 			}
 		}
 		var timer <-chan time.Time
-		if keeper != nil && last.IsRunning() {
+		if round != nil && last.IsRunning() {
 			if !time.Now().Before(due) {
-				pause, err := keeper.runRound(ctx, s)
+				pause, err := round(ctx)
 				if err != nil && err.Error() != lastError && ctx.Err() == nil {
 					lastError = err.Error()
 					s.log.Warn("wal for the archive and for other members could not be maintained", "error", err)
@@ -76,38 +68,24 @@ func (s *Server) keepWAL(ctx context.Context) {
 	}
 }
 
-func newWALKeeper(role pluginv1.Role) walKeeper {
+// newWALRound returns a function that does what is due for one server in one role, and returns the
+// time until the next round. It is nil if the role is not known.
+func (s *Server) newWALRound(role pluginv1.Role) func(context.Context) (time.Duration, error) {
 	switch role {
 	case pluginv1.Role_ROLE_PRIMARY:
-		return &archiverWatch{began: time.Now()}
+		w := &archiverWatch{began: time.Now()}
+		return func(ctx context.Context) (time.Duration, error) { return w.runRound(ctx, s) }
 	case pluginv1.Role_ROLE_STANDBY:
-		return &keptSlots{}
+		return s.slots.NewStandbyRound()
 	default:
 		return nil
 	}
 }
 
-// walDirectory describes pg_wal with the newest timeline that the server can reach. It also returns
-// the content of pg_control.
-func walDirectory(ctx context.Context, c *config.Config) (archive.Directory, datadir.Control, error) {
-	k, err := datadir.ReadControl(ctx, c, c.DataDir)
-	if err != nil {
-		return archive.Directory{}, k, err
-	}
-	d := archive.Directory{Path: c.WALDir(), Owner: c.OS, SystemID: k.SystemID, SegmentSize: k.SegmentSize}
-	d.Timeline, d.History, err = datadir.RecoveryTimeline(d.Path, k)
-	return d, k, err
-}
-
-// firstUnarchived returns the position from which the archive still needs WAL.
-func firstUnarchived(p archive.Progress, d archive.Directory) wal.LSN {
-	return wal.LSN(p.NextSegment * d.SegmentSize)
-}
-
 // inheritArchiving lets a standby take over the files that its primary has not archived. A failure
 // does not stop the promotion, because a gap in the archive is less bad than no primary.
 func (s *Server) inheritArchiving(ctx context.Context, c *config.Config) {
-	d, k, err := walDirectory(ctx, c)
+	d, k, err := archive.ReadDirectory(ctx, c)
 	if err == nil && k.State != "in production" { // an earlier call may have promoted the server
 		err = d.Inherit(archive.LoadProgress(c), reservation)
 	}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package slots
 
 import (
 	"context"
@@ -37,7 +37,7 @@ type copyKeeper struct {
 	unready map[string]time.Time
 }
 
-func (k *copyKeeper) keep(ctx context.Context, s *Server, st *pluginv1.ObserveResponse, r *observe.Replication) {
+func (k *copyKeeper) keep(ctx context.Context, s *Keeper, st *pluginv1.ObserveResponse, r *observe.Replication) {
 	in, isPrimary := s.settings.Intent(), st.GetRole() == pluginv1.Role_ROLE_PRIMARY
 	if !in.HoldsConsumers || isPrimary && len(r.FailoverSlots) == 0 || !isPrimary && in.Upstream == nil {
 		*k = copyKeeper{}
@@ -71,7 +71,7 @@ func (k *copyKeeper) keep(ctx context.Context, s *Server, st *pluginv1.ObserveRe
 
 // report shows the result of a check. A check fails whenever the primary is away, so the operator is
 // warned only if this lasts.
-func (k *copyKeeper) report(s *Server, warning string, err error) {
+func (k *copyKeeper) report(s *Keeper, warning string, err error) {
 	switch {
 	case err == nil:
 		k.failingSince = time.Time{}

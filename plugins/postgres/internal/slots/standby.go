@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package slots
 
 import (
 	"cmp"
@@ -18,7 +18,12 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 )
 
+// KeptWALTopic is the topic of the warnings about the WAL that a standby keeps.
+const KeptWALTopic = "archive: kept WAL"
+
 const (
+	// roundInterval is the usual time between two rounds.
+	roundInterval = 2 * time.Second
 	// laggingAskInterval and idleAskInterval are the times between two questions to the primary while
 	// no segment is completed: while another member lags, and while none does.
 	laggingAskInterval, idleAskInterval = 10 * time.Second, time.Minute
@@ -34,7 +39,7 @@ type keptSlots struct {
 	// askedFor is the last question, and askAgain is the time at which it is repeated.
 	askedFor question
 	askAgain time.Time
-	mode     archiveMode
+	mode     archive.Mode
 	// troubleSince is the time of the first of the questions that had a bad answer or none.
 	troubleSince time.Time
 }
@@ -94,18 +99,25 @@ func askPrimary(ctx context.Context, c *config.Config, up pgconf.Peer, d archive
 	return n, err
 }
 
-func (w *keptSlots) runRound(ctx context.Context, s *Server) (time.Duration, error) {
+// NewStandbyRound returns a function that advances the slots of one standby as far as is due, and
+// returns the time until the next round.
+func (s *Keeper) NewStandbyRound() func(context.Context) (time.Duration, error) {
+	var w keptSlots
+	return func(ctx context.Context) (time.Duration, error) { return w.runRound(ctx, s) }
+}
+
+func (w *keptSlots) runRound(ctx context.Context, s *Keeper) (time.Duration, error) {
 	last, _ := s.observer.LastSnapshot()
 	up := s.settings.Intent().Upstream
 	if up == nil || last.State.GetReceiver().GetStatus() != "streaming" && !last.State.GetRestores() {
 		w.warnIfLasting(s, "")
-		return keepWALInterval / 4, nil // no WAL arrives, and a promotion may be under way
+		return roundInterval / 4, nil // no WAL arrives, and a promotion may be under way
 	}
 	err := s.spare.Use(ctx, s.settings.Config(), func(ctx context.Context, i *instance.Session) (err error) {
-		w.mode, err = readArchiveMode(ctx, i)
+		w.mode, err = archive.ReadMode(ctx, i.Conn)
 		return errors.Join(err, s.repairSlots(ctx, i))
 	})
-	return keepWALInterval, errors.Join(err, w.followPrimary(ctx, s, *up, wal.LSN(last.State.GetReplayedLsn())))
+	return roundInterval, errors.Join(err, w.followPrimary(ctx, s, *up, wal.LSN(last.State.GetReplayedLsn())))
 }
 
 // followPrimary asks the primary what is still needed, and advances the slots.
@@ -114,9 +126,9 @@ func (w *keptSlots) runRound(ctx context.Context, s *Server) (time.Duration, err
 // be rewound to a checkpoint that both have, and then needs the WAL from that checkpoint's redo
 // position. The standby keeps this WAL anyway, but without a slot it would lose the WAL with the
 // first checkpoint after its promotion.
-func (w *keptSlots) followPrimary(ctx context.Context, s *Server, up pgconf.Peer, replayed wal.LSN) error {
+func (w *keptSlots) followPrimary(ctx context.Context, s *Keeper, up pgconf.Peer, replayed wal.LSN) error {
 	c := s.settings.Config()
-	d, k, err := walDirectory(ctx, c)
+	d, k, err := archive.ReadDirectory(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -133,14 +145,14 @@ func (w *keptSlots) followPrimary(ctx context.Context, s *Server, up pgconf.Peer
 	if err != nil {
 		return errors.Join(err, w.goOnWithoutAnswer(ctx, s, k.Redo))
 	}
-	needs.progress.Always = w.mode.always
-	progress, interrupted, err := storeProgress(c, needs.progress, w.mode)
+	needs.progress.Always = w.mode.Always
+	progress, interrupted, err := archive.StoreProgress(c, needs.progress, w.mode)
 	if err != nil {
 		return err
 	}
 	limit, pause, trouble := k.Redo, idleAskInterval, ""
 	if progress.IsKnown() {
-		limit = min(limit, firstUnarchived(progress, d))
+		limit = min(limit, archive.FirstUnarchived(progress, d))
 		if progress.NextSegment < now.replayed || progress.NextHistory <= progress.Timeline {
 			pause = 0 // a new primary would archive again what the archiver completes until the next question
 		}
@@ -149,7 +161,7 @@ func (w *keptSlots) followPrimary(ctx context.Context, s *Server, up pgconf.Peer
 		}
 	}
 	if interrupted {
-		pause, trouble = laggingAskInterval, interruptedArchiving
+		pause, trouble = laggingAskInterval, archive.InterruptedWarning
 	}
 	w.warnIfLasting(s, trouble)
 	return s.spare.Use(ctx, s.settings.Config(), func(ctx context.Context, i *instance.Session) error {
@@ -162,13 +174,13 @@ func (w *keptSlots) followPrimary(ctx context.Context, s *Server, up pgconf.Peer
 			failed = errors.Join(failed, advanceStandbySlot(ctx, i, name, to))
 		}
 		w.askAgain = time.Now().Add(pause)
-		return errors.Join(failed, s.keepUnarchived(ctx, i, progress, d))
+		return errors.Join(failed, s.KeepUnarchived(ctx, i, progress, d))
 	})
 }
 
 // goOnWithoutAnswer handles a primary that sends WAL, but answers no question. After a while, the
 // slots of the members advance nevertheless. The slot of the archive stays.
-func (w *keptSlots) goOnWithoutAnswer(ctx context.Context, s *Server, redo wal.LSN) error {
+func (w *keptSlots) goOnWithoutAnswer(ctx context.Context, s *Keeper, redo wal.LSN) error {
 	warning := "this standby cannot ask the primary which WAL the archive and the other members still need; pgvigil's log has the error"
 	if !w.warnIfLasting(s, warning) {
 		return nil
@@ -182,7 +194,7 @@ func (w *keptSlots) goOnWithoutAnswer(ctx context.Context, s *Server, redo wal.L
 }
 
 // warnIfLasting shows a warning if there has been trouble for a while, and reports whether it did.
-func (w *keptSlots) warnIfLasting(s *Server, trouble string) bool {
+func (w *keptSlots) warnIfLasting(s *Keeper, trouble string) bool {
 	switch {
 	case trouble == "":
 		w.troubleSince = time.Time{}
@@ -191,14 +203,14 @@ func (w *keptSlots) warnIfLasting(s *Server, trouble string) bool {
 	case time.Since(w.troubleSince) < keptWALPatience:
 		trouble = ""
 	}
-	s.observer.SetWarning(keptWALTopic, trouble)
+	s.observer.SetWarning(KeptWALTopic, trouble)
 	return trouble != ""
 }
 
 // repairSlots repairs the slots of the members on a standby. A slot that has lost its WAL would
 // keep nothing any more. A slot of a former primary still has the xmin of its last reader. With
 // hot_standby_feedback, the standby passes this xmin on, and VACUUM on the primary removes nothing.
-func (s *Server) repairSlots(ctx context.Context, i *instance.Session) error {
+func (s *Keeper) repairSlots(ctx context.Context, i *instance.Session) error {
 	slots, err := readPhysicalSlots(ctx, i.Conn)
 	for _, name := range s.settings.Intent().Slots {
 		switch sl, exists := slots[name]; {
@@ -223,9 +235,9 @@ func advanceStandbySlot(ctx context.Context, i *instance.Session, name string, t
 	return err
 }
 
-// keepUnarchived creates, advances or drops the slot of the archive. The slots of the members come
+// KeepUnarchived creates, advances or drops the slot of the archive. The slots of the members come
 // first if there are too few slots. A member that is alone needs none: no other member can lead.
-func (s *Server) keepUnarchived(ctx context.Context, i *instance.Session, p archive.Progress, d archive.Directory) error {
+func (s *Keeper) KeepUnarchived(ctx context.Context, i *instance.Session, p archive.Progress, d archive.Directory) error {
 	slots, err := readPhysicalSlots(ctx, i.Conn)
 	if err != nil {
 		return err
@@ -238,7 +250,7 @@ func (s *Server) keepUnarchived(ctx context.Context, i *instance.Session, p arch
 	case exists && (!p.IsKnown() || len(members) == 0 || sl.restart == 0):
 		_, err = i.Query(ctx, "SELECT pg_drop_replication_slot("+name+")")
 	case exists:
-		_, err = i.Query(ctx, advanceSlotSQL(pgconf.ArchiveSlot, firstUnarchived(p, d)))
+		_, err = i.Query(ctx, advanceSlotSQL(pgconf.ArchiveSlot, archive.FirstUnarchived(p, d)))
 	case wanted:
 		_, err = i.Query(ctx, "SELECT pg_create_physical_replication_slot("+name+", true) "+
 			"WHERE (SELECT count(*) FROM pg_get_replication_slots()) < current_setting('max_replication_slots')::int")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package slots
 
 import (
 	"context"
@@ -15,18 +15,21 @@ import (
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
-// readForeignSlots returns the slots of other programs. Before an adoption, it is not known which
+// Foreign contains the slots of other programs.
+type Foreign slotList
+
+// ReadForeign returns the slots of other programs. Before an adoption, it is not known which
 // physical slots belong to members, so they are all left out.
-func (s *Server) readForeignSlots(ctx context.Context, i *instance.Session) (slotList, error) {
+func (s *Keeper) ReadForeign(ctx context.Context, i *instance.Session) (Foreign, error) {
 	slots, err := readSlots(ctx, i.Conn)
 	own, isAdopted := s.settings.Intent().Slots, pgconf.HasPgvigilConfig(i.Config)
-	return slices.DeleteFunc(slots, func(r replicationSlot) bool {
+	return slices.DeleteFunc(Foreign(slots), func(r replicationSlot) bool {
 		return !r.logical && (!isAdopted || slices.Contains(own, r.name) || r.name == pgconf.ArchiveSlot)
 	}), err
 }
 
-// slotsLeftBehind names the slots of a primary that the next primary would lack.
-func slotsLeftBehind(ctx context.Context, c *config.Config, slots slotList, successors []pgconf.Peer) (out []*pluginv1.Hindrance) {
+// LeftBehind names the slots of a primary that the next primary would lack.
+func (slots Foreign) LeftBehind(ctx context.Context, c *config.Config, successors []pgconf.Peer) (out []*pluginv1.Hindrance) {
 	if len(slots) == 0 {
 		return nil
 	}
@@ -72,8 +75,8 @@ func describeSlotLeftBehind(slot replicationSlot, lacking string) *pluginv1.Hind
 	return h
 }
 
-// slotsLostByCopy names the slots of a standby that a new copy of its data destroys.
-func slotsLostByCopy(c *config.Config, slots slotList) (out []*pluginv1.Hindrance) {
+// LostByCopy names the slots of a standby that a new copy of its data destroys.
+func (slots Foreign) LostByCopy(c *config.Config) (out []*pluginv1.Hindrance) {
 	if !pgconf.HasPgvigilConfig(c) {
 		return nil
 	}
@@ -85,5 +88,5 @@ func slotsLostByCopy(c *config.Config, slots slotList) (out []*pluginv1.Hindranc
 		}
 		out = append(out, &pluginv1.Hindrance{What: what, Severe: !slot.synced})
 	}
-	return severeFirst(out)
+	return out
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package slots
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,27 +12,6 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 )
 
-// Ensure a name stays withheld for a while after its namesake has left, also in a new process.
-func TestNamesakeHold(t *testing.T) {
-	var m namesakeMemory
-	began := time.Now()
-	for _, step := range []struct {
-		at   time.Duration
-		seen map[string]string
-		want []string
-	}{
-		{0, nil, []string{"stored"}},
-		{namesakeHold / 2, map[string]string{"n2": "192.0.2.1"}, []string{"n2", "stored"}},
-		{namesakeHold + time.Second, nil, []string{"n2"}},
-		{2 * namesakeHold, nil, nil},
-	} {
-		got := m.namesToWithhold([]string{"stored"}, &observe.Replication{At: began.Add(step.at), Namesakes: step.seen})
-		if !slices.Equal(got, step.want) || (m.warning() == "") != (len(got) == 0) {
-			t.Errorf("after %s: %v, %q", step.at, got, m.warning())
-		}
-	}
-}
-
 func TestSlotChooser(t *testing.T) {
 	// A step has the positions of a and b, and the list that must follow. 0 means that the standby is gone.
 	type step struct {
@@ -41,7 +19,7 @@ func TestSlotChooser(t *testing.T) {
 		a, b  wal.LSN
 		want  string
 	}
-	const tick = closeWatchInterval
+	const tick = 200 * time.Millisecond // as often as the server is asked
 	for names, steps := range map[string][]step{
 		`ANY 1 ("a", "b")`: {
 			{tick, 1, 2, "a"}, {tick, 2, 3, "a"}, // b is only a moment ahead
@@ -50,11 +28,11 @@ func TestSlotChooser(t *testing.T) {
 		},
 		"": {{tick, 0, 0, ""}, {tick, 1, 2, "b"}, {tick, 3, 0, "a"}, {tick, 0, 0, "a"}, {lastStandbyPatience, 0, 0, ""}},
 	} {
-		var c slotChooser
+		var c Chooser
 		in, now := pgconf.Intent{SyncNames: names, Slots: []string{"a", "b"}, HoldsConsumers: true}, time.Now()
 		for n, s := range steps {
 			now = now.Add(s.after)
-			in.PreferredSlots = c.choose(in, &observe.Replication{At: now, Flushed: map[string]wal.LSN{"a": s.a, "b": s.b}})
+			in.PreferredSlots = c.Choose(in, &observe.Replication{At: now, Flushed: map[string]wal.LSN{"a": s.a, "b": s.b}})
 			if got := strings.Join(in.StandbySlots(), ","); got != s.want {
 				t.Errorf("%q, step %d: got %q, want %q", names, n, got, s.want)
 			}

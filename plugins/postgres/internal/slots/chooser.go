@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package slots
 
 import (
 	"cmp"
@@ -22,18 +22,18 @@ const (
 	lastStandbyPatience = 30 * time.Second
 )
 
-// slotChooser chooses the standbys that the consumers of failover slots wait for. PostgreSQL waits
+// Chooser chooses the standbys that the consumers of failover slots wait for. PostgreSQL waits
 // for all listed standbys, so a listed standby that is slow or gone must be replaced.
-type slotChooser struct {
+type Chooser struct {
 	// earlier is an answer that is at least standbyLagPatience old. recent will replace it.
 	earlier, recent *observe.Replication
 	// swapped is when the choice last changed. streamed is when a candidate last streamed.
 	swapped, streamed time.Time
 }
 
-// choose returns the new pgconf.Intent.PreferredSlots. If commits wait for no standby, consumers
+// Choose returns the new pgconf.Intent.PreferredSlots. If commits wait for no standby, consumers
 // wait for the one that is furthest ahead, because a failover would prefer this standby.
-func (c *slotChooser) choose(in pgconf.Intent, r *observe.Replication) []string {
+func (c *Chooser) Choose(in pgconf.Intent, r *observe.Replication) []string {
 	if c.recent == nil {
 		c.earlier, c.recent, c.streamed = &observe.Replication{}, r, r.At
 	} else if r.At.Sub(c.recent.At) >= standbyLagPatience {
@@ -61,7 +61,7 @@ func (c *slotChooser) choose(in pgconf.Intent, r *observe.Replication) []string 
 }
 
 // hasBetter reports whether a standby that streams should take the place of a listed one.
-func (c *slotChooser) hasBetter(listed, streaming []string, r *observe.Replication) bool {
+func (c *Chooser) hasBetter(listed, streaming []string, r *observe.Replication) bool {
 	for _, other := range streaming {
 		isWorse := func(slot string) bool {
 			return r.Flushed[slot] == 0 || r.Flushed[slot] < c.earlier.Flushed[other] && r.At.Sub(c.swapped) >= swapPause

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package server
+package slots
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,7 +26,7 @@ const (
 )
 
 // slotWatch lets a standby stream without a replication slot as long as its primary has none for
-// this member. Only runBackgroundTasks uses this type.
+// this member. Only Run uses this type.
 //
 // The primary creates a slot for each member. But other programs may use all slots, or a slot with
 // the name of a member. PostgreSQL then refuses the standby, and commits hang if they need it.
@@ -39,7 +40,7 @@ type slotWatch struct {
 
 // checkIfCutOff asks the primary for the slot of this standby if the standby cannot connect, or if
 // it streams without a slot.
-func (w *slotWatch) checkIfCutOff(ctx context.Context, s *Server, last *observe.Snapshot) {
+func (w *slotWatch) checkIfCutOff(ctx context.Context, s *Keeper, last *observe.Snapshot, tasks *sync.WaitGroup) {
 	up := s.settings.Intent().Upstream
 	if up == nil || w.connected.IsZero() {
 		w.connected = last.At
@@ -56,7 +57,7 @@ func (w *slotWatch) checkIfCutOff(ctx context.Context, s *Server, last *observe.
 		return
 	}
 	w.asked = last.At
-	s.wait.Go(func() {
+	tasks.Go(func() {
 		defer w.busy.Store(false)
 		// If the upstream does not answer, its slots are not the problem. The next round asks
 		// again.
@@ -82,7 +83,7 @@ func hasSlotFor(ctx context.Context, c *config.Config, up pgconf.Peer) (bool, er
 
 // useSlot sets whether this standby streams from an upstream with its slot. It does nothing if the
 // standby has another upstream by now.
-func (s *Server) useSlot(up pgconf.Peer, use bool) {
+func (s *Keeper) useSlot(up pgconf.Peer, use bool) {
 	changed, err := s.settings.ReloadIfChanged(s.settings.Config(), func(in *pgconf.Intent) {
 		if in.Upstream != nil && *in.Upstream == up {
 			now := up
