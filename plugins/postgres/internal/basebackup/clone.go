@@ -139,14 +139,12 @@ func prepareStandby(c *config.Config, dir string) error {
 }
 
 func installCopy(c *config.Config, dir string, replace bool, report Report) error {
-	if !replace {
-		if err := datadir.InstallDir(c, dir, ""); err != nil {
-			return err
+	if !replace || !c.RemoveDataOnRewindFailure {
+		aside := ""
+		if replace {
+			aside = c.DataDir + ".replaced-" + time.Now().UTC().Format("20060102T150405.000")
 		}
-		return datadir.RemoveUnlinked(c)
-	}
-	if !c.RemoveDataOnRewindFailure {
-		if err := datadir.InstallDir(c, dir, c.DataDir+".replaced-"+time.Now().UTC().Format("20060102T150405.000")); err != nil {
+		if err := datadir.InstallDir(c, dir, aside); err != nil {
 			return err
 		}
 		return datadir.RemoveUnlinked(c)

@@ -6,12 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 )
@@ -52,10 +51,7 @@ func (c Control) WasStandby() bool {
 // HasUnfinishedRestore reports whether a restore to a point in time has begun in the data directory
 // and has not ended. PostgreSQL removes recovery.signal when it opens at that point.
 func (c Control) HasUnfinishedRestore(dir string) bool {
-	there := func(name string) bool {
-		_, err := os.Stat(filepath.Join(dir, name))
-		return err == nil
-	}
+	there := func(name string) bool { return pgconf.Exists(dir, name) }
 	return there("recovery.signal") && (there("backup_label") || c.WasStandby() && !there("standby.signal"))
 }
 

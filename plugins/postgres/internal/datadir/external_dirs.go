@@ -30,7 +30,7 @@ type ExternalDir struct {
 func ExternalDirs(dir string) ([]ExternalDir, error) {
 	var out []ExternalDir
 	if to, err := os.Readlink(filepath.Join(dir, "pg_wal")); err == nil {
-		out = append(out, ExternalDir{Path: linkTarget(dir, to), WAL: true})
+		out = append(out, ExternalDir{Path: pgconf.ResolvePath(dir, to), WAL: true})
 	}
 	links, err := os.ReadDir(filepath.Join(dir, "pg_tblspc"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -38,17 +38,10 @@ func ExternalDirs(dir string) ([]ExternalDir, error) {
 	}
 	for _, l := range links {
 		if to, err := os.Readlink(filepath.Join(dir, "pg_tblspc", l.Name())); err == nil {
-			out = append(out, ExternalDir{Path: linkTarget(filepath.Join(dir, "pg_tblspc"), to)})
+			out = append(out, ExternalDir{Path: pgconf.ResolvePath(filepath.Join(dir, "pg_tblspc"), to)})
 		}
 	}
 	return out, nil
-}
-
-func linkTarget(dir, to string) string {
-	if !filepath.IsAbs(to) {
-		to = filepath.Join(dir, to)
-	}
-	return filepath.Clean(to)
 }
 
 // ownPrefix is the beginning of the names of directories that pgvigil makes for one copy.

@@ -128,7 +128,7 @@ func (m Mark) Clear(c *config.Config) error {
 // IsUntouchedCopy reports whether PostgreSQL has not run since a clone or a rewind. The pg_control
 // then comes from another member, so the data directory looks as if its server had crashed.
 func IsUntouchedCopy(cfg *config.Config) bool {
-	if _, err := os.Stat(filepath.Join(cfg.DataDir, "backup_label")); err != nil {
+	if !pgconf.Exists(cfg.DataDir, "backup_label") {
 		return false
 	}
 	labelled, err := Labelled.IsSet(cfg)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/procfs"
@@ -41,13 +42,7 @@ const pidFile = "postmaster.pid"
 // LastStart returns when a postmaster last started in the data directory. Every postmaster writes
 // postmaster.opts before it starts another process. The zero time means that none has started since
 // the directory was created or copied.
-func LastStart(dir string) time.Time {
-	info, err := os.Stat(filepath.Join(dir, "postmaster.opts"))
-	if err != nil {
-		return time.Time{}
-	}
-	return info.ModTime()
-}
+func LastStart(dir string) time.Time { return pgconf.ModTime(dir, "postmaster.opts") }
 
 // FindPostmaster reads postmaster.pid and checks that this process works in the data directory. It
 // returns false if there is no file or no such process.

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 )
 
 // State is the state of a server in pg_control, as a number of PostgreSQL.
@@ -55,7 +57,4 @@ func IsOpenPrimary(dir string) (bool, error) {
 
 // HasStandbySignal reports whether the data directory tells its server to be a standby. A server
 // removes this file when it is promoted, before it accepts writes.
-func HasStandbySignal(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "standby.signal"))
-	return err == nil
-}
+func HasStandbySignal(dir string) bool { return pgconf.Exists(dir, "standby.signal") }

@@ -30,10 +30,8 @@ func (e WALEnd) Flushed() wal.LSN { return max(e.LSN, e.Fragment) }
 // the history of this timeline. This is the newest timeline with a history file in pg_wal. The
 // history must contain the latest checkpoint and all WAL that was replayed after that checkpoint.
 func RecoveryTimeline(walDir string, c Control) (uint32, wal.History, error) {
-	tli, history := c.Timeline, wal.History(nil)
-	if h, err := wal.ReadHistory(walDir, tli); err == nil {
-		history = h
-	}
+	tli := c.Timeline
+	history, _ := wal.ReadHistory(walDir, tli) // the file may be missing
 	names, err := os.ReadDir(walDir)
 	if err != nil {
 		return 0, nil, fmt.Errorf("log directory: %w", err)

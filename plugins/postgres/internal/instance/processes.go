@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 )
 
 // ConfirmedWaits returns what processes of the server wait for. The result does not include
@@ -30,16 +31,13 @@ func (i *Session) ConfirmedWaits(ctx context.Context, pids []int) (map[int]strin
 	}
 	second := ReadSleepStates(pids)
 	out := map[int]string{}
-	for _, row := range sets[0] {
-		pid, err := strconv.Atoi(row[0])
-		if err != nil {
-			return nil, err
-		}
-		if process.SleptThrough(first[pid], second[pid]) {
-			out[pid] = row[1]
+	var row session.Row
+	for _, row.Cells = range sets[0] {
+		if pid := int(row.Int(0, 10)); process.SleptThrough(first[pid], second[pid]) {
+			out[pid] = row.Cells[1]
 		}
 	}
-	return out, nil
+	return out, row.Err
 }
 
 // ReadSleepStates reads the sleep states of processes. A process that cannot be read is left out,
@@ -65,19 +63,7 @@ func joinPIDs(pids []int) string {
 
 // QueryPIDs runs a query that returns PIDs.
 func (i *Session) QueryPIDs(ctx context.Context, sql string) ([]int, error) {
-	sets, err := i.Query(ctx, sql)
-	if err != nil {
-		return nil, err
-	}
-	var out []int
-	for _, row := range sets[0] {
-		pid, err := strconv.Atoi(row[0])
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, pid)
-	}
-	return out, nil
+	return session.Collect(ctx, i.Conn, sql, func(r *session.Row) int { return int(r.Int(0, 10)) })
 }
 
 // TerminateWalsenders tells walsenders to end, and does not wait for them.

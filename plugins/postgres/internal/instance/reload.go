@@ -5,7 +5,6 @@ package instance
 import (
 	"context"
 	"errors"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -104,18 +103,13 @@ func (i *Session) ReadSettings(ctx context.Context) (v Settings, err error) {
 	if err != nil {
 		return v, err
 	}
-	micro, err := strconv.ParseInt(row[4], 10, 64)
-	if err != nil {
-		return v, err
-	}
-	if row[5] != "" {
-		v.StartupPID, err = strconv.Atoi(row[5])
-	}
-	return Settings{
+	r := session.Row{Cells: row}
+	v = Settings{
 		conninfo: row[0], slot: row[1], RestoreCommand: row[2], SyncNames: pgconf.WithoutMarks(row[3]),
-		loaded: time.UnixMicro(micro), StartupPID: v.StartupPID, Recovering: row[6] == "t",
+		loaded: time.UnixMicro(r.Int(4, 10)), StartupPID: int(r.Int(5, 10)), Recovering: row[6] == "t",
 		SupportsFailoverSlots: row[7] == "t",
-	}, err
+	}
+	return v, r.Err
 }
 
 // matchesIntent reports whether upstream, slot and synchronous_standby_names are as the intent

@@ -12,6 +12,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 )
 
 // ErrNotRunning says that no server runs in the data directory.
@@ -67,9 +68,7 @@ func Poll(ctx context.Context, step time.Duration, f func() (bool, error)) error
 		if done || err != nil {
 			return err
 		}
-		select {
-		case <-time.After(min(200*time.Millisecond, max(step, time.Since(began)/10))):
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, min(200*time.Millisecond, max(step, time.Since(began)/10))) {
 			return context.Cause(ctx)
 		}
 	}

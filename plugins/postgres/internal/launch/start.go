@@ -19,8 +19,6 @@ import (
 
 // Launched is a launcher that this process started, directly or through systemd.
 type Launched struct {
-	// PID is the process ID of the launcher.
-	PID int
 	// Done is closed when the launcher has ended.
 	Done <-chan struct{}
 	// LogStart is the size of the server's log before the start.
@@ -40,18 +38,16 @@ func Start(ctx context.Context, c *config.Config, least map[string]int, closed b
 		return nil, err
 	}
 	defer log.Close()
-	l, err := startLauncher(ctx, c, log, launcherArguments(c, least, closed))
+	var l *Launched
+	if args := launcherArguments(c, least, closed); c.UseSystemd {
+		l, err = startUnit(ctx, c, args)
+	} else {
+		l, err = startChild(c, log, args)
+	}
 	if err == nil {
 		l.LogStart = size
 	}
 	return l, err
-}
-
-func startLauncher(ctx context.Context, c *config.Config, log *os.File, args []string) (*Launched, error) {
-	if c.UseSystemd {
-		return startUnit(ctx, c, args)
-	}
-	return startChild(c, log, args)
 }
 
 // startChild starts the launcher as a child of this process.
@@ -68,7 +64,7 @@ func startChild(c *config.Config, log *os.File, args []string) (*Launched, error
 		_ = cmd.Wait()
 		close(done)
 	}()
-	return &Launched{PID: cmd.Process.Pid, Done: done}, nil
+	return &Launched{Done: done}, nil
 }
 
 // oomArguments returns the arguments that protect the launcher and the postmaster when the host

@@ -11,6 +11,8 @@ import (
 
 	systemd "github.com/coreos/go-systemd/v22/dbus"
 	"github.com/godbus/dbus/v5"
+
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 )
 
 // ErrNoAnswer says that systemd could not be asked or did not answer in time.
@@ -55,9 +57,7 @@ func awaitUnitEnd(ctx context.Context, unit string) error {
 		if state := p.Value.Value(); state == "inactive" || state == "failed" {
 			return nil
 		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, 10*time.Millisecond) {
 			return fmt.Errorf("%s does not end: see systemctl status", unit)
 		}
 	}

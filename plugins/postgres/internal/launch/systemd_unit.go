@@ -105,5 +105,5 @@ func findLauncher(c *config.Config) *Launched {
 		close(ended)
 		return &Launched{Done: ended}
 	}
-	return &Launched{PID: s.PID, Done: process.WatchExit(s.PID).Done()}
+	return &Launched{Done: process.WatchExit(s.PID).Done()}
 }

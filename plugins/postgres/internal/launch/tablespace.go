@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 )
 
 // createTablespace matches the context of a message about a CREATE TABLESPACE that could not be
@@ -40,10 +41,7 @@ func serverLogs(c *config.Config) []string {
 	}
 	for line := range strings.Lines(string(raw)) {
 		_, path, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(c.DataDir, path)
-		}
-		out = append(out, path)
+		out = append(out, pgconf.ResolvePath(c.DataDir, path))
 	}
 	return out
 }

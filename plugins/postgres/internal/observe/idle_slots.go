@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 )
 
 // idleSlotsSQL finds the unused replication slots of a standby that keep additional WAL, or
@@ -25,15 +26,7 @@ const idleSlotsSQL = `SELECT slot_name, pg_size_pretty(kept) || ' of WAL' || CAS
 type idleSlot struct{ name, kept string }
 
 func (p *queryWorker) askIdleSlots(ctx context.Context) ([]idleSlot, error) {
-	sets, err := p.conn.Query(ctx, idleSlotsSQL)
-	if err != nil {
-		return nil, err
-	}
-	var out []idleSlot
-	for _, row := range sets[0] {
-		out = append(out, idleSlot{row[0], row[1]})
-	}
-	return out, nil
+	return session.Collect(ctx, p.conn, idleSlotsSQL, func(r *session.Row) idleSlot { return idleSlot{r.Cells[0], r.Cells[1]} })
 }
 
 // noteIdleSlots prepares advice for the operator about unused slots. It leaves out pgvigil's own

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
@@ -42,9 +43,6 @@ type Source interface {
 	Config() *config.Config
 	// Intent returns the intent that was stored last.
 	Intent() pgconf.Intent
-	// StartFailure returns why the last start failed, and the size of the server's log before that
-	// start. Without a failure they are empty and 0.
-	StartFailure() (message string, logStart int64)
 	// RefusedSettings returns a message about the site's settings that PostgreSQL refuses.
 	// PostgreSQL runs without them. It is empty if there are none.
 	RefusedSettings() string
@@ -83,17 +81,20 @@ type Observer struct {
 	wake   chan struct{}
 	worker queryWorker
 	work   workWatch
+	// recheck says that RecheckSettings was called since the last query.
+	recheck        atomic.Bool
+	lookOftenCount atomic.Int32
 
-	mu             sync.Mutex
-	intervals      map[int]time.Duration
-	nextID         int
-	last           *Snapshot
-	changed        chan struct{}
-	lookOftenCount int
-	workDoneAt     int64 // the end of the last call whose result no published state shows yet, on CLOCK_BOOTTIME; 0 if there is none
+	mu         sync.Mutex
+	intervals  map[int]time.Duration
+	nextID     int
+	last       *Snapshot
+	changed    chan struct{}
+	workDoneAt int64 // the end of the last call whose result no published state shows yet, on CLOCK_BOOTTIME; 0 if there is none
 
-	recheck  bool
 	warnings map[string]string // by topic
+	trouble  string
+	logStart int64
 
 	// server and the fields below it are used by Run only.
 	server   serverState
@@ -155,6 +156,20 @@ func (o *Observer) SetWarning(topic, text string) {
 	}
 }
 
+// SetStartFailure notes why a start failed, and the size of the server's log before that start.
+func (o *Observer) SetStartFailure(message string, logStart int64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.trouble, o.logStart = message, logStart
+}
+
+// StartFailure returns what SetStartFailure noted.
+func (o *Observer) StartFailure() (message string, logStart int64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.trouble, o.logStart
+}
+
 // addWarnings adds the warnings to a state, in the order of their topics.
 func (o *Observer) addWarnings(state *pluginv1.ObserveResponse) {
 	o.mu.Lock()
@@ -180,32 +195,15 @@ func (o *Observer) NoteWorkDone() int64 {
 // RecheckSettings makes the observer look now and repeat the costly queries, for example for
 // settings that need a restart.
 func (o *Observer) RecheckSettings() {
-	o.mu.Lock()
-	o.recheck = true
-	o.mu.Unlock()
+	o.recheck.Store(true)
 	o.Wake()
-}
-
-// takeRecheck reports whether RecheckSettings was called since the last time.
-func (o *Observer) takeRecheck() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	was := o.recheck
-	o.recheck = false
-	return was
 }
 
 // LookOften makes the observer look often, until the returned function is called.
 func (o *Observer) LookOften() (done func()) {
-	o.adjustLookOften(1)
+	o.lookOftenCount.Add(1)
 	o.Wake()
-	return sync.OnceFunc(func() { o.adjustLookOften(-1) })
-}
-
-func (o *Observer) adjustLookOften(by int) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.lookOftenCount += by
+	return sync.OnceFunc(func() { o.lookOftenCount.Add(-1) })
 }
 
 // Subscribe makes the observer publish a state at least once in every interval, until cancel is
@@ -263,6 +261,14 @@ func (o *Observer) Refresh(ctx context.Context) (*Snapshot, error) {
 	}
 }
 
+// RefreshWithin is Refresh with a time limit. It reports whether there is such a state.
+func (o *Observer) RefreshWithin(ctx context.Context, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	_, err := o.Refresh(ctx)
+	return err == nil
+}
+
 // publish makes a state the latest one.
 func (o *Observer) publish(state *pluginv1.ObserveResponse, began moment) {
 	o.mu.Lock()
@@ -302,7 +308,7 @@ func (o *Observer) nextDelay(lasted time.Duration) time.Duration {
 	if transient && o.last.State.GetPostmasterPid() != 0 {
 		wait = min(wait, progressInterval)
 	}
-	if o.lookOftenCount > 0 || transient {
+	if o.lookOftenCount.Load() > 0 || transient {
 		return min(wait, max(fastInterval, lasted/10))
 	}
 	return wait

@@ -3,8 +3,8 @@
 package observe
 
 import (
+	"cmp"
 	"fmt"
-	"strconv"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 
@@ -74,77 +74,43 @@ func parseAnswer(sets []session.Rows) (*answer, error) {
 	if len(sets) != 3 || len(sets[0]) != 1 || len(sets[0][0]) != 22 {
 		return nil, fmt.Errorf("state query: unexpected shape of the answer")
 	}
-	p := rowParser{row: sets[0][0]}
+	p := session.Row{Cells: sets[0][0]}
 	a := &answer{
-		recovering: p.boolAt(0), flush: p.lsnAt(1), insert: p.lsnAt(2), timeline: uint32(p.intAt(3, 16)),
-		received: p.lsnAt(4), replayed: p.lsnAt(5), paused: p.boolAt(6), replayedAt: p.intAt(7, 10),
-		conninfo: p.row[8], syncNames: pgconf.WithoutMarks(p.row[9]), restores: p.boolAt(21),
-		controlTimeline: uint32(p.intAt(10, 10)), minTimeline: uint32(p.intAt(11, 10)),
-		receiverPID: int(p.intAt(12, 10)), receivedTimeline: uint32(p.intAt(18, 10)),
+		recovering: p.Bool(0), flush: p.LSN(1), insert: p.LSN(2), timeline: uint32(p.Int(3, 16)),
+		received: p.LSN(4), replayed: p.LSN(5), paused: p.Bool(6), replayedAt: p.Int(7, 10),
+		conninfo: p.Cells[8], syncNames: pgconf.WithoutMarks(p.Cells[9]), restores: p.Bool(21),
+		controlTimeline: uint32(p.Int(10, 10)), minTimeline: uint32(p.Int(11, 10)),
+		receiverPID: int(p.Int(12, 10)), receivedTimeline: uint32(p.Int(18, 10)),
 	}
 	if a.receiverPID != 0 {
 		a.receiver = &pluginv1.Receiver{
-			Status: p.row[13], Host: p.row[14], Port: uint32(p.intAt(15, 10)),
-			SilenceNs: p.intAt(16, 10), Slot: p.row[17], EndLsn: uint64(p.lsnAt(20)),
+			Status: p.Cells[13], Host: p.Cells[14], Port: uint32(p.Int(15, 10)),
+			SilenceNs: p.Int(16, 10), Slot: p.Cells[17], EndLsn: uint64(p.LSN(20)),
 		}
-		a.heardUnixUs = p.intAt(19, 10)
+		a.heardUnixUs = p.Int(19, 10)
 	}
-	p.keepError(a.parseReplication(sets[1], sets[2]))
-	return a, p.err
+	return a, cmp.Or(p.Err, a.parseReplication(sets[1], sets[2]))
 }
 
 // parseReplication adds the walsenders and the slots to an answer.
 func (a *answer) parseReplication(senders, slots session.Rows) error {
-	var p rowParser
-	for _, p.row = range senders {
+	var p session.Row
+	for _, p.Cells = range senders {
 		a.senders = append(a.senders, &pluginv1.Sender{
-			Member: p.row[0], State: p.row[1], SyncState: p.row[2], SentLsn: uint64(p.lsnAt(3)),
-			WriteLsn: uint64(p.lsnAt(4)), FlushLsn: uint64(p.lsnAt(5)), ReplayLsn: uint64(p.lsnAt(6)),
+			Member: p.Cells[0], State: p.Cells[1], SyncState: p.Cells[2], SentLsn: uint64(p.LSN(3)),
+			WriteLsn: uint64(p.LSN(4)), FlushLsn: uint64(p.LSN(5)), ReplayLsn: uint64(p.LSN(6)),
 		})
-		a.senderPIDs = append(a.senderPIDs, int(p.intAt(7, 10)))
-		a.clients = append(a.clients, client{logical: p.boolAt(8), address: p.row[9]})
+		a.senderPIDs = append(a.senderPIDs, int(p.Int(7, 10)))
+		a.clients = append(a.clients, client{logical: p.Bool(8), address: p.Cells[9]})
 	}
 	a.slotHolders = map[string]int{}
-	for _, p.row = range slots {
-		if !p.boolAt(1) {
-			a.failoverSlots = append(a.failoverSlots, p.row[0])
+	for _, p.Cells = range slots {
+		if !p.Bool(1) {
+			a.failoverSlots = append(a.failoverSlots, p.Cells[0])
 			continue
 		}
-		a.slots = append(a.slots, p.row[0])
-		a.slotHolders[p.row[0]] = int(p.intAt(2, 10))
+		a.slots = append(a.slots, p.Cells[0])
+		a.slotHolders[p.Cells[0]] = int(p.Int(2, 10))
 	}
-	return p.err
-}
-
-// rowParser converts the cells of a row and keeps the first error. An empty cell is NULL and
-// becomes zero.
-type rowParser struct {
-	row []string
-	err error
-}
-
-func (p *rowParser) keepError(err error) {
-	if p.err == nil {
-		p.err = err
-	}
-}
-
-func (p *rowParser) boolAt(i int) bool { return p.row[i] == "t" }
-
-func (p *rowParser) intAt(i, base int) int64 {
-	if p.row[i] == "" {
-		return 0
-	}
-	n, err := strconv.ParseInt(p.row[i], base, 64)
-	p.keepError(err)
-	return n
-}
-
-func (p *rowParser) lsnAt(i int) wal.LSN {
-	if p.row[i] == "" {
-		return 0
-	}
-	l, err := wal.ParseLSN(p.row[i])
-	p.keepError(err)
-	return l
+	return p.Err
 }

@@ -4,7 +4,6 @@ package observe
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
@@ -100,14 +99,11 @@ func (p *queryWorker) askPendingSettings(ctx context.Context) (pending []string,
 		return nil, nil, err
 	}
 	has = map[string]int{}
-	for _, row := range sets[1] {
-		n, err := strconv.Atoi(row[1])
-		if err != nil {
-			return nil, nil, err
-		}
-		has[row[0]] = n
+	var row session.Row
+	for _, row.Cells = range sets[1] {
+		has[row.Cells[0]] = int(row.Int(1, 10))
 	}
-	return sets[0].FirstColumn(), has, nil
+	return sets[0].FirstColumn(), has, row.Err
 }
 
 // connect opens a session on this server. It keeps an existing session if possible.

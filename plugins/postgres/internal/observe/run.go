@@ -44,9 +44,9 @@ func (o *Observer) Run(ctx context.Context) {
 			if waiting {
 				continue // frequent wake-ups must not postpone the state without a reply
 			}
-		case <-o.server.serverExited():
+		case <-o.server.exit.Done():
 			o.checkServer(ctx)
-		case <-o.receiver.processExited():
+		case <-o.receiver.exit.Done():
 			o.receiver.setProcess(0)
 			o.checkServer(ctx)
 		}
@@ -112,7 +112,7 @@ func (o *Observer) askServer(ctx context.Context, c *config.Config, began moment
 		o.publishRunning(began)
 		return
 	}
-	pending := o.takeRecheck() || time.Since(o.server.pendingAt) > settingsInterval
+	pending := o.recheck.Swap(false) || time.Since(o.server.pendingAt) > settingsInterval
 	o.server.lastAsked = began
 	o.worker.startQuery(ctx, c, o.server.postmaster, pending)
 }

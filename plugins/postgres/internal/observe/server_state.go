@@ -10,7 +10,6 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
@@ -48,14 +47,6 @@ type serverState struct {
 	stall          diskStall
 	status         pluginv1.Status
 	statusSince    time.Time
-}
-
-// serverExited returns a channel that is closed when the server has ended.
-func (s *serverState) serverExited() <-chan struct{} {
-	if s.exit == nil {
-		return nil
-	}
-	return s.exit.Done()
 }
 
 func (s *serverState) close() {
@@ -104,7 +95,7 @@ func (o *Observer) handleReply(r reply) {
 		}
 		s.receivedTLI = max(s.receivedTLI, r.answer.receivedTimeline)
 		o.receiver.setProcess(r.answer.receiverPID)
-		o.senders.trackSenders(r.answer.senderPIDs, r.answer.senders, o.source.Intent().Slots, pgconf.SlotName, o.Wake)
+		o.senders.trackSenders(r.answer.senderPIDs, r.answer.senders, o.source.Intent().Slots, o.Wake)
 		o.hints.noteAnswer(r.answer)
 		if r.fresh {
 			s.pending, s.refusedLines, s.loginProblem, s.pendingAt = r.pending, r.refusedLines, r.loginProblem, now
@@ -179,13 +170,6 @@ func (s *serverState) judgeStatus() pluginv1.Status {
 type watchedProcess struct {
 	exit *process.ExitWatch
 	pid  int
-}
-
-func (w *watchedProcess) processExited() <-chan struct{} {
-	if w.exit == nil {
-		return nil
-	}
-	return w.exit.Done()
 }
 
 // setProcess replaces the watched process. 0 means none.

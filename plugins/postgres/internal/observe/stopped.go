@@ -110,7 +110,7 @@ func (o *Observer) stoppedMessage(c *config.Config, status pluginv1.Status) stri
 	if full := fullDisk(c); full != "" {
 		return full
 	}
-	trouble, logStart := o.source.StartFailure()
+	trouble, logStart := o.StartFailure()
 	if trouble != "" || status == pluginv1.Status_STATUS_STOPPED {
 		return trouble
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -29,13 +30,7 @@ type senderWatch struct {
 
 // trackSenders takes the current walsenders, and the slots that should have one. It calls ended
 // when a walsender ends.
-func (w *senderWatch) trackSenders(
-	pids []int,
-	senders []*pluginv1.Sender,
-	slots []string,
-	slotOf func(string) string,
-	ended func(),
-) {
+func (w *senderWatch) trackSenders(pids []int, senders []*pluginv1.Sender, slots []string, ended func()) {
 	if !slices.Equal(slices.Sorted(maps.Keys(w.exits)), slices.Sorted(slices.Values(pids))) || w.lastChange.IsZero() {
 		w.lastChange = time.Now()
 	}
@@ -55,17 +50,17 @@ func (w *senderWatch) trackSenders(
 			go e.CallAfterExit(ended)
 		}
 	}
-	w.expectsChange = !allStream(senders, slots, slotOf)
+	w.expectsChange = !allStream(senders, slots)
 }
 
 // allStream reports whether every walsender streams and every slot has a walsender.
-func allStream(senders []*pluginv1.Sender, slots []string, slotOf func(string) string) bool {
+func allStream(senders []*pluginv1.Sender, slots []string) bool {
 	var served []string
 	for _, s := range senders {
 		if s.GetState() != "streaming" {
 			return false
 		}
-		served = append(served, slotOf(s.GetMember()))
+		served = append(served, pgconf.SlotName(s.GetMember()))
 	}
 	return !slices.ContainsFunc(slots, func(n string) bool { return !slices.Contains(served, n) })
 }

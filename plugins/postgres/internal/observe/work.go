@@ -51,7 +51,7 @@ func (o *Observer) addWork(state *pluginv1.ObserveResponse) {
 		state.Message = "PostgreSQL does not advance: " + *why
 	}
 	var postmaster int32
-	mayRecover := state.GetRole() != pluginv1.Role_ROLE_PRIMARY && (state.GetReplayedLsn() == 0 || o.lookOftenCount > 0)
+	mayRecover := state.GetRole() != pluginv1.Role_ROLE_PRIMARY && (state.GetReplayedLsn() == 0 || o.lookOftenCount.Load() > 0)
 	if isTransient(state) || mayRecover {
 		postmaster = state.GetPostmasterPid()
 	}
@@ -91,7 +91,7 @@ func (o *Observer) meterServer(ctx context.Context, postmaster int32) {
 			nextComplaint = began.Add(complainAfter)
 		case began.After(nextComplaint):
 			nextComplaint = began.Add(settingsInterval)
-			_, logStart := o.source.StartFailure()
+			_, logStart := o.StartFailure()
 			if why := launch.LastWALTrouble(c, logStart); why != "" {
 				o.work.complaint.Store(&why)
 			}

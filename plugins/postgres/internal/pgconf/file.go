@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
@@ -82,4 +83,27 @@ func ReadJSON(path string, value any) (found bool, err error) {
 		err = json.Unmarshal(raw, value)
 	}
 	return err == nil, err
+}
+
+// ResolvePath returns a path that may be relative to dir as a clean one that is not.
+func ResolvePath(dir, path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(dir, path)
+}
+
+// Exists reports whether a directory has a file.
+func Exists(dir, name string) bool {
+	_, err := os.Stat(filepath.Join(dir, name))
+	return err == nil
+}
+
+// ModTime returns when a file of a directory was last written, or the zero time.
+func ModTime(dir, name string) time.Time {
+	info, err := os.Stat(filepath.Join(dir, name))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }

@@ -78,7 +78,7 @@ func expandLists(c *config.Config, dir, line string, depth int) (string, error) 
 		if len(token) < 2 || token[0] != '@' {
 			return token
 		}
-		names, err := readList(c, resolvePath(dir, strings.ReplaceAll(token[1:], `"`, "")), depth+1)
+		names, err := readList(c, ResolvePath(dir, strings.ReplaceAll(token[1:], `"`, "")), depth+1)
 		failed = errors.Join(failed, err)
 		return names
 	})

@@ -70,9 +70,9 @@ func ReadHostCertificates(c *config.Config) (HostCertificates, error) {
 	h := HostCertificates{Files: map[string]HostFile{}}
 	var failed error
 	for _, path := range paths {
-		if _, err := os.Stat(resolvePath(c.DataDir, path)); path != "" && err == nil {
+		if _, err := os.Stat(ResolvePath(c.DataDir, path)); path != "" && err == nil {
 			h.Settings = settings
-			failed = errors.Join(failed, h.add(c, resolvePath(c.DataDir, path), 0))
+			failed = errors.Join(failed, h.add(c, ResolvePath(c.DataDir, path), 0))
 		}
 	}
 	return h, failed
@@ -92,7 +92,7 @@ func (h HostCertificates) add(c *config.Config, path string, depth int) error {
 			if name, inside := nameInDataDir(c, path[:end]); inside {
 				h.Files[name] = HostFile{Link: target}
 			}
-			return h.add(c, resolvePath(filepath.Dir(path[:end]), target)+path[end:], depth+1)
+			return h.add(c, ResolvePath(filepath.Dir(path[:end]), target)+path[end:], depth+1)
 		}
 	}
 	if entries, err := os.ReadDir(path); err == nil { // ssl_crl_dir, with names such as 9d66eef0.r0

@@ -48,29 +48,22 @@ func siteFileLines(c *config.Config) []fileLine {
 func includedFiles(dir, word, path string) (files []string, isInclude bool, err error) {
 	switch word {
 	case "include_if_exists":
-		if _, err := os.Stat(resolvePath(dir, path)); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(ResolvePath(dir, path)); errors.Is(err, fs.ErrNotExist) {
 			return nil, true, nil
 		}
 		fallthrough
 	case "include":
-		return []string{resolvePath(dir, path)}, true, nil
+		return []string{ResolvePath(dir, path)}, true, nil
 	case "include_dir":
-		entries, err := os.ReadDir(resolvePath(dir, path))
+		entries, err := os.ReadDir(ResolvePath(dir, path))
 		for _, e := range entries {
 			if name := e.Name(); name[0] != '.' && strings.HasSuffix(name, ".conf") && !e.IsDir() {
-				files = append(files, filepath.Join(resolvePath(dir, path), name))
+				files = append(files, filepath.Join(ResolvePath(dir, path), name))
 			}
 		}
 		return files, true, err
 	}
 	return nil, false, nil
-}
-
-func resolvePath(dir, path string) string {
-	if filepath.IsAbs(path) {
-		return filepath.Clean(path)
-	}
-	return filepath.Join(dir, path)
 }
 
 // readIncluded reads a file with no more rights than PostgreSQL has.

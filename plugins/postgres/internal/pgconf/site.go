@@ -132,13 +132,9 @@ func (s Site) AcceptedLines(file File) []string {
 	if file == HBA {
 		return s.hbaRules()
 	}
-	var out []string
-	for _, l := range s.Lines {
-		left := slices.ContainsFunc(s.Refused, func(r Refusal) bool { return r.Line == l })
-		if l.File == file && !left {
-			out = append(out, l.Text)
-		}
-	}
+	out := slices.DeleteFunc(s.linesOf(file), func(text string) bool {
+		return slices.ContainsFunc(s.Refused, func(r Refusal) bool { return r.Line == Line{file, text} })
+	})
 	if file == Settings {
 		out = append(out, s.Substitutes...)
 	}

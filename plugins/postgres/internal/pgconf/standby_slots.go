@@ -10,6 +10,10 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/syncnames"
 )
 
+// ArchiveSlot is the name of the replication slot that keeps the WAL that is not archived yet. No
+// client reads from this slot.
+const ArchiveSlot = "pgvigil_archive"
+
 // standbySlotsParameter lists physical slots. Consumers of failover slots get only WAL that the
 // standbys of all these slots have flushed.
 const standbySlotsParameter = "synchronized_standby_slots"

@@ -40,29 +40,21 @@ func siteSets(c *config.Config, name string) bool {
 	})
 }
 
-func isStandby(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "standby.signal"))
-	return err == nil
-}
-
 // writeStandbyTimeouts gives a standby its timeouts. It never removes them, so the files do not
 // change in the middle of a promotion.
 func writeStandbyTimeouts(c *config.Config, dir string) (changed bool, err error) {
-	if !isStandby(dir) {
+	if !Exists(dir, "standby.signal") {
 		return false, nil
 	}
 	return WriteFile(c.OS, filepath.Join(dir, standbyFile), []byte(standbyHeader+standbyTimeouts))
 }
 
-// HasOutdatedTimeouts reports whether a promoted server still has the timeouts of a standby in its
-// files.
-func HasOutdatedTimeouts(c *config.Config) bool {
-	info, err := os.Stat(filepath.Join(c.DataDir, standbyFile))
-	return err == nil && info.Size() > int64(len(standbyHeader)) && !isStandby(c.DataDir)
-}
-
-// RemoveStandbyTimeouts removes the timeouts of a standby from the files.
-func RemoveStandbyTimeouts(c *config.Config) error {
-	_, err := WriteFile(c.OS, filepath.Join(c.DataDir, standbyFile), []byte(standbyHeader))
-	return err
+// RemoveStandbyTimeouts removes the timeouts of a standby from the files of a promoted server, and
+// reports whether they were still there.
+func RemoveStandbyTimeouts(c *config.Config) (changed bool, err error) {
+	path := filepath.Join(c.DataDir, standbyFile)
+	if info, err := os.Stat(path); err != nil || info.Size() <= int64(len(standbyHeader)) || Exists(c.DataDir, "standby.signal") {
+		return false, nil
+	}
+	return WriteFile(c.OS, path, []byte(standbyHeader))
 }

@@ -156,9 +156,8 @@ func updateAutoConf(c *config.Config, dir string, in Intent) (changed bool, err 
 // has values with which no cluster works. It is false for a server whose postgresql.conf pgvigil
 // did not write.
 func IsOverruled(c *config.Config) bool {
-	main, err := readIfExists(filepath.Join(c.DataDir, "postgresql.conf"))
-	auto, errAuto := readIfExists(filepath.Join(c.DataDir, "postgresql.auto.conf"))
-	return err == nil && errAuto == nil && strings.HasPrefix(main, header) && withoutManaged(c, auto) != auto
+	auto, err := readIfExists(filepath.Join(c.DataDir, autoFile))
+	return err == nil && HasPgvigilConfig(c) && withoutManaged(c, auto) != auto
 }
 
 // withoutManaged removes the lines for which a postgresql.auto.conf must not overrule pgvigil.

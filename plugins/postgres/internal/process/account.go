@@ -3,6 +3,7 @@
 package process
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -87,20 +88,14 @@ func groupIDs(u *user.User) []uint32 {
 func (a Account) Command(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command(name, args...)
 	cmd.Dir = "/"
-	cmd.Env = []string{"PATH=" + searchPath(), "HOME=" + a.Home, "USER=" + a.Name, "LOGNAME=" + a.Name}
+	path := cmp.Or(os.Getenv("PATH"), "/usr/local/bin:/usr/bin:/bin")
+	cmd.Env = []string{"PATH=" + path, "HOME=" + a.Home, "USER=" + a.Name, "LOGNAME=" + a.Name}
 	cmd.Env = append(cmd.Env, a.Environment...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{}
 	if a.DropRoot {
 		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: a.UID, Gid: a.GID, Groups: a.Groups}
 	}
 	return cmd
-}
-
-func searchPath() string {
-	if p := os.Getenv("PATH"); p != "" {
-		return p
-	}
-	return "/usr/local/bin:/usr/bin:/bin"
 }
 
 // IsKeptFrom reports whether a file exists that the account may not read.

@@ -54,7 +54,10 @@ func retryWhileUnknown(f func() error) error {
 
 // ChildrenOf returns the living children of a process.
 func ChildrenOf(pid int) ([]int, error) {
-	all, err := listPossibleChildren(pid)
+	all, err := ListChildren(pid) // spares a failover the look at every process of the host
+	if err != nil {
+		all, err = procfs.ListPIDs()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -67,13 +70,13 @@ func ChildrenOf(pid int) ([]int, error) {
 	return out, nil
 }
 
-// listPossibleChildren spares a failover the look at every process of the host, if the kernel lists
-// children. That list may skip a child while an older one ends. Processes of PostgreSQL start their
-// children from their first thread.
-func listPossibleChildren(pid int) ([]int, error) {
+// ListChildren returns the kernel's list of the children of a process, the oldest first. It reads
+// only one file, which not every kernel has. The list may skip a child while an older one ends.
+// Processes of PostgreSQL start their children from their first thread.
+func ListChildren(pid int) ([]int, error) {
 	list, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid))
 	if err != nil {
-		return procfs.ListPIDs()
+		return nil, err
 	}
 	var children []int
 	for field := range strings.FieldsSeq(string(list)) {
@@ -90,4 +93,10 @@ func listPossibleChildren(pid int) ([]int, error) {
 func IsStopped(pid int) bool {
 	s, err := procfs.ReadStat(pid)
 	return err == nil && s.IsStopped()
+}
+
+// CommandLine returns the command line of a process. It is empty if the process has ended.
+func CommandLine(pid int) string {
+	raw, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cmdline")
+	return string(raw)
 }

@@ -8,8 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pgvigil/pgvigil/plugins/sdk/shared/procfs"
 	"golang.org/x/sys/unix"
+
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/procfs"
 )
 
 // ExitWatch watches one process until the process ends.
@@ -38,8 +39,13 @@ func WatchExit(pid int) *ExitWatch {
 	return e
 }
 
-// Done returns a channel that is closed when the process has ended.
-func (e *ExitWatch) Done() <-chan struct{} { return e.done }
+// Done returns a channel that is closed when the process has ended. For a nil watch, that is never.
+func (e *ExitWatch) Done() <-chan struct{} {
+	if e == nil {
+		return nil
+	}
+	return e.done
+}
 
 // Close stops watching. If the process is still alive, the channel of Done stays open.
 func (e *ExitWatch) Close() {

@@ -4,10 +4,10 @@ package process
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -103,8 +103,6 @@ func Output(ctx context.Context, cmd *exec.Cmd) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-var _ io.Writer = (*lineWriter)(nil)
-
 // lineWriter splits output into lines, also at carriage returns. It remembers the last line, and
 // the last line that names a reason.
 type lineWriter struct {
@@ -153,10 +151,7 @@ func namesReason(s string) bool {
 // failureReason returns the last line that names a reason. If there is none, it returns the last
 // line.
 func (l *lineWriter) failureReason() string {
-	if l.lastReason != "" {
-		return l.lastReason
-	}
-	return l.lastLine
+	return cmp.Or(l.lastReason, l.lastLine)
 }
 
 var progressLine = regexp.MustCompile(`^(\d+)/(\d+) kB `)

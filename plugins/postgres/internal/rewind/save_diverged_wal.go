@@ -194,7 +194,9 @@ func removeOldCopies(root, newest string, limit int64) error {
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(names, func(a, b os.DirEntry) int { return modifiedAt(b).Compare(modifiedAt(a)) })
+	slices.SortFunc(names, func(a, b os.DirEntry) int {
+		return pgconf.ModTime(root, b.Name()).Compare(pgconf.ModTime(root, a.Name()))
+	})
 	var total int64
 	for _, n := range names {
 		dir := filepath.Join(root, n.Name())
@@ -206,14 +208,6 @@ func removeOldCopies(root, newest string, limit int64) error {
 		}
 	}
 	return nil
-}
-
-func modifiedAt(e os.DirEntry) time.Time {
-	info, err := e.Info()
-	if err != nil {
-		return time.Time{}
-	}
-	return info.ModTime()
 }
 
 func bytesIn(dir string) int64 {

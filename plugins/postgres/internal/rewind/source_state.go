@@ -14,6 +14,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 )
 
 // sourceState is what the primary reports about its history.
@@ -76,8 +77,6 @@ func awaitCheckpoint(ctx context.Context, conn *session.Conn, timeline uint32) e
 	ctx, cancel := context.WithTimeoutCause(ctx, stallPatience,
 		fmt.Errorf("%w: the source has not finished the first checkpoint after its promotion", ErrTryLater))
 	defer cancel()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		row, err := conn.QueryRow(ctx, "SELECT pg_is_in_recovery(), timeline_id FROM pg_control_checkpoint()")
 		if err != nil {
@@ -89,9 +88,7 @@ func awaitCheckpoint(ctx context.Context, conn *session.Conn, timeline uint32) e
 		if row[1] == strconv.FormatUint(uint64(timeline), 10) {
 			return nil
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, 100*time.Millisecond) {
 			return fmt.Errorf("checkpoint of the source: %w", context.Cause(ctx))
 		}
 	}

@@ -3,12 +3,9 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -16,6 +13,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/archive"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 )
 
@@ -68,15 +66,15 @@ func readArchiverState(ctx context.Context, i *instance.Session) (archiverState,
 	if err != nil {
 		return archiverState{}, err
 	}
-	archived, errArchived := strconv.ParseUint(row[1], 10, 64)
-	failed, errFailed := strconv.ParseUint(row[2], 10, 64)
-	wait, errWait := time.ParseDuration(cmp.Or(row[7], "0") + "s")
-	written, errWritten := wal.ParseLSN(row[8])
-	return archiverState{
-		Statistics: archive.Statistics{Archived: archived, Failed: failed, LastArchived: row[3], LastFailed: row[4]},
-		enabled:    row[0] == "t", failing: row[5] == "t", lastSuccess: row[6],
-		oldestWait: wait, waiting: row[7] != "", written: written,
-	}, errors.Join(errArchived, errFailed, errWait, errWritten)
+	r := session.Row{Cells: row}
+	now := archiverState{
+		Statistics: archive.Statistics{
+			Archived: uint64(r.Int(1, 10)), Failed: uint64(r.Int(2, 10)), LastArchived: row[3], LastFailed: row[4],
+		},
+		enabled: r.Bool(0), failing: r.Bool(5), lastSuccess: row[6],
+		oldestWait: time.Duration(r.Int(7, 10)) * time.Second, waiting: row[7] != "", written: r.LSN(8),
+	}
+	return now, r.Err
 }
 
 func (w *archiverWatch) runRound(ctx context.Context, s *Server) (time.Duration, error) {
@@ -170,8 +168,7 @@ func (w *archiverWatch) prompt(ctx context.Context, s *Server, now archiverState
 func wakeArchiver(postmaster int) error {
 	children, err := process.ChildrenOf(postmaster)
 	for _, pid := range children {
-		title, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cmdline")
-		if strings.Contains(string(title), ": archiver") {
+		if strings.Contains(process.CommandLine(pid), ": archiver") {
 			_ = syscall.Kill(pid, syscall.SIGUSR1) // an archiver that has ended looks when it starts again
 		}
 	}

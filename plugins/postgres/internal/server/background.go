@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -89,8 +90,15 @@ func (s *Server) markPrimary() {
 	}
 }
 
+// checkpointAfterPromotion uses a session of its own, because other calls may need the kept session
+// meanwhile.
 func (s *Server) checkpointAfterPromotion(ctx context.Context) {
-	if err := runCheckpoint(ctx, s.settings.Config()); err != nil {
+	i, err := instance.Open(ctx, s.settings.Config())
+	if err == nil {
+		defer i.Close()
+		_, err = i.Query(ctx, "CHECKPOINT")
+	}
+	if err != nil {
 		s.log.Warn("checkpoint after the promotion failed", "error", err)
 	}
 	s.observer.Wake()

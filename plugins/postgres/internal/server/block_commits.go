@@ -55,15 +55,9 @@ const restPatience = 300 * time.Millisecond
 // true if the standby certainly has nothing after its last complete record. It is false if the
 // standby takes too long.
 func waitForRest(ctx context.Context, i *instance.Session) (whole bool, err error) {
-	v, err := i.ReadSettings(ctx)
-	if err != nil {
-		return false, err
-	}
-	var look replayState
 	impatient := time.Now().Add(restPatience)
-	err = instance.Poll(ctx, time.Millisecond, func() (bool, error) {
-		look, err = readReplayState(ctx, i, v.StartupPID)
-		return look.atRest || time.Now().After(impatient), err
+	look, err := pollReplay(ctx, i, func(look replayState) (bool, error) {
+		return look.atRest || time.Now().After(impatient), nil
 	})
 	if err != nil || !look.atRest {
 		return false, err

@@ -17,19 +17,8 @@ import (
 
 // Bootstrap implements the service.
 func (s *Server) Bootstrap(req *pluginv1.BootstrapRequest, out stream) error {
-	return s.runLong(out, func(ctx context.Context, p *progress) error {
-		c := s.settings.Config()
-		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
-			return err
-		}
-		if err := requireNoProcesses(c); err != nil {
-			return err
-		}
-		if absent, err := datadir.IsAbsent(c.DataDir); err != nil || !absent {
-			return refusedErrorf("data directory %s is not empty", c.DataDir)
-		}
-		s.setTrouble("", 0)
-		if err := s.rehearseUnitStart(ctx, c); err != nil {
+	return s.runAdmitted(out, req.GetEpoch(), func(ctx context.Context, c *config.Config, p *progress) error {
+		if err := s.prepareNewData(ctx, c, false); err != nil {
 			return err
 		}
 		return initdb.Run(ctx, c, func(phase string) { p.setPhase(phase, "") })
@@ -42,19 +31,8 @@ func (s *Server) Clone(req *pluginv1.CloneRequest, out stream) error {
 	if err != nil {
 		return err
 	}
-	return s.runLong(out, func(ctx context.Context, p *progress) error {
-		c := s.settings.Config()
-		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
-			return err
-		}
-		if err := requireNoProcesses(c); err != nil {
-			return err
-		}
-		if absent, err := datadir.IsAbsent(c.DataDir); err != nil || (!absent && !req.GetReplace()) {
-			return refusedErrorf("data directory %s is not empty", c.DataDir)
-		}
-		s.setTrouble("", 0)
-		if err := s.rehearseUnitStart(ctx, c); err != nil {
+	return s.runAdmitted(out, req.GetEpoch(), func(ctx context.Context, c *config.Config, p *progress) error {
+		if err := s.prepareNewData(ctx, c, req.GetReplace()); err != nil {
 			return err
 		}
 		report := limitReports(func(phase string, done, total uint64) { p.setProgress(phase, done, total, "") })
@@ -62,6 +40,18 @@ func (s *Server) Clone(req *pluginv1.CloneRequest, out stream) error {
 			return basebackup.Run(ctx, c, source, req.GetReplace(), report)
 		})
 	})
+}
+
+// prepareNewData checks that the data directory may get new data, and that they could be started.
+func (s *Server) prepareNewData(ctx context.Context, c *config.Config, replace bool) error {
+	if err := requireNoProcesses(c); err != nil {
+		return err
+	}
+	if absent, err := datadir.IsAbsent(c.DataDir); err != nil || !absent && !replace {
+		return refusedErrorf("data directory %s is not empty", c.DataDir)
+	}
+	s.observer.SetStartFailure("", 0)
+	return s.rehearseUnitStart(ctx, c)
 }
 
 // requireNoProcesses returns an error if a PostgreSQL process works in the data directory.

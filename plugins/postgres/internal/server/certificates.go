@@ -5,10 +5,10 @@ package server
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 )
 
 // certificateWatch makes PostgreSQL read its certificates again when their files change. So nobody
@@ -40,9 +40,7 @@ func certificateVersion(c *config.Config) string {
 		if path == "" {
 			continue
 		}
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(c.DataDir, path)
-		}
+		path = pgconf.ResolvePath(c.DataDir, path)
 		if info, err := os.Stat(path); err == nil {
 			version += fmt.Sprintf("%s %d %d\n", path, info.ModTime().UnixNano(), info.Size())
 		}

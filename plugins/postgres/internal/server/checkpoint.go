@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/process"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -16,12 +17,9 @@ import (
 // Checkpoint implements the service. If the call is cancelled, PostgreSQL finishes the checkpoint
 // nevertheless.
 func (s *Server) Checkpoint(req *pluginv1.CheckpointRequest, out stream) error {
-	return s.runLong(out, func(ctx context.Context, p *progress) error {
-		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
-			return err
-		}
+	return s.runAdmitted(out, req.GetEpoch(), func(ctx context.Context, c *config.Config, p *progress) error {
 		p.setPhase("checkpointing", "")
-		return s.checkpointWithProgress(ctx)
+		return s.checkpointWithProgress(ctx, c)
 	})
 }
 
@@ -30,8 +28,8 @@ const checkpointPatience = time.Minute
 
 // checkpointWithProgress runs a checkpoint, and counts what the checkpointer does as progress. The
 // work of sessions does not count, because it continues while the checkpointer hangs.
-func (s *Server) checkpointWithProgress(ctx context.Context) error {
-	i, err := instance.Open(ctx, s.settings.Config())
+func (s *Server) checkpointWithProgress(ctx context.Context, c *config.Config) error {
+	i, err := instance.Open(ctx, c)
 	if err != nil {
 		return err
 	}

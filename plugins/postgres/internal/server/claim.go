@@ -5,7 +5,6 @@ package server
 import (
 	"context"
 	"errors"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -53,15 +52,10 @@ func (s *Server) confirmByReplay(ctx context.Context, i *instance.Session, req *
 // awaitReplay waits until a standby that was cut off has replayed the WAL up to a position, or is
 // at rest. It returns the end of the last replayed record.
 func (s *Server) awaitReplay(ctx context.Context, i *instance.Session, until wal.LSN) (wal.LSN, error) {
-	v, err := i.ReadSettings(ctx)
-	if err != nil {
-		return 0, err
-	}
-	var look replayState
 	var blockers replayBlockers
-	err = instance.Poll(ctx, time.Millisecond, func() (bool, error) {
-		if look, err = readReplayState(ctx, i, v.StartupPID); err != nil || look.atRest || look.replayed >= until {
-			return true, err
+	look, err := pollReplay(ctx, i, func(look replayState) (bool, error) {
+		if look.atRest || look.replayed >= until {
+			return true, nil
 		}
 		return false, blockers.remove(ctx, s, i, look)
 	})

@@ -91,9 +91,7 @@ func (s *Server) loadState(c *config.Config) *pluginv1.Diagnostic {
 	if err := roles.RememberFirstPassword(c); err != nil { // a full disk must not prevent the start
 		s.log.Warn("a change of the replication password may go unnoticed", "error", err)
 	}
-	s.mu.Lock()
 	s.epochs = epochs
-	s.mu.Unlock()
 	return nil
 }
 

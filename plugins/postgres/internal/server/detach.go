@@ -290,3 +290,18 @@ func (s *Server) answerDetach(b *settings.DetachedStart) *pluginv1.DetachRespons
 		DoneAtBoottimeNs: s.observer.NoteWorkDone(),
 	}
 }
+
+// pollReplay looks at the replay of a standby until done returns true, and returns the last look.
+func pollReplay(ctx context.Context, i *instance.Session, done func(replayState) (bool, error)) (look replayState, err error) {
+	v, err := i.ReadSettings(ctx)
+	if err != nil {
+		return look, err
+	}
+	err = instance.Poll(ctx, time.Millisecond, func() (bool, error) {
+		if look, err = readReplayState(ctx, i, v.StartupPID); err != nil {
+			return false, err
+		}
+		return done(look)
+	})
+	return look, err
+}

@@ -3,10 +3,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/settings"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
@@ -34,8 +34,8 @@ func (s *Server) setUpstream(ctx context.Context, c *config.Config, upstream *pg
 		return err
 	}
 	defer i.Close()
-	if err := requireStandby(ctx, i); err != nil {
-		return err
+	if standby, err := i.IsRecovering(ctx); err != nil || !standby {
+		return cmp.Or(err, refusedErrorf("PostgreSQL is a primary"))
 	}
 	if err := s.adoptServer(ctx, i); err != nil {
 		return err
@@ -50,13 +50,4 @@ func (s *Server) setUpstream(ctx context.Context, c *config.Config, upstream *pg
 		return err
 	}
 	return i.ReloadAndWait(ctx, s.settings.Intent())
-}
-
-// requireStandby returns an error if the server is a primary.
-func requireStandby(ctx context.Context, i *instance.Session) error {
-	yes, err := i.IsRecovering(ctx)
-	if err == nil && !yes {
-		return refusedErrorf("PostgreSQL is a primary")
-	}
-	return err
 }

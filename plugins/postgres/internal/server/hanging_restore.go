@@ -4,8 +4,6 @@ package server
 
 import (
 	"context"
-	"os"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -99,8 +97,8 @@ func (w *restoreWatch) check(s *Server, postmaster int) {
 func findRestoreShell(postmaster int) (procfs.Process, bool) {
 	below, _ := procfs.Descendants(postmaster) // the shell comes before its subshell
 	for _, p := range below {
-		raw, _ := os.ReadFile("/proc/" + strconv.Itoa(p.PID) + "/cmdline")
-		if strings.HasPrefix(string(raw), "sh\x00-c\x00") && strings.HasSuffix(string(raw), pgconf.RestoreCommandEnd+"\x00") {
+		command := process.CommandLine(p.PID)
+		if strings.HasPrefix(command, "sh\x00-c\x00") && strings.HasSuffix(command, pgconf.RestoreCommandEnd+"\x00") {
 			return p, true
 		}
 	}

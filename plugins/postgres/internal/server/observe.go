@@ -3,7 +3,6 @@
 package server
 
 import (
-	"context"
 	"time"
 
 	"google.golang.org/grpc"
@@ -19,8 +18,9 @@ func (s *Server) Observe(req *pluginv1.ObserveRequest, out grpc.ServerStreamingS
 		return invalidErrorf("interval must be greater than 0")
 	}
 	defer s.observer.Subscribe(interval)()
-	if err := s.refreshObservation(out.Context()); err != nil {
-		return err
+	// The last state may be old. If the server does not answer at once, it is reported nevertheless.
+	if !s.observer.RefreshWithin(out.Context(), firstMessageLimit) && out.Context().Err() != nil {
+		return out.Context().Err()
 	}
 	var sent *observe.Snapshot
 	for last := range s.observer.Snapshots(out.Context()) {
@@ -32,17 +32,6 @@ func (s *Server) Observe(req *pluginv1.ObserveRequest, out grpc.ServerStreamingS
 		}
 	}
 	return out.Context().Err()
-}
-
-// refreshObservation gives the observer a short time to look again, because its last state may be
-// old. If the server does not answer at once, its last known state is reported.
-func (s *Server) refreshObservation(ctx context.Context) error {
-	short, cancel := context.WithTimeout(ctx, firstMessageLimit)
-	defer cancel()
-	if _, err := s.observer.Refresh(short); err != nil {
-		return ctx.Err()
-	}
-	return nil
 }
 
 // firstMessageLimit is how long the first message of a stream may wait for a fresh observation.

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
 
@@ -40,23 +41,23 @@ func (s *Server) runLong(out stream, work func(context.Context, *progress) error
 	})
 	err := work(ctx, p)
 	p.markDone(s.observer.NoteWorkDone())
-	if shown := s.waitUntilObserved(ctx); err == nil {
-		err = shown
+	if !s.observer.RefreshWithin(ctx, time.Second) && err == nil {
+		err = context.Cause(ctx)
 	}
 	p.stopSending()
 	sender.Wait()
 	return toStatus(err)
 }
 
-// waitUntilObserved waits a short time until the observer has seen what was done.
-func (s *Server) waitUntilObserved(ctx context.Context) error {
-	short, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	_, err := s.observer.Refresh(short)
-	if ctx.Err() == nil {
-		return nil
-	}
-	return err
+// runAdmitted is runLong for a call that must have a current epoch, which is stored. work gets the
+// configuration in force.
+func (s *Server) runAdmitted(out stream, epoch uint64, work func(context.Context, *config.Config, *progress) error) error {
+	return s.runLong(out, func(ctx context.Context, p *progress) error {
+		if err := s.epochs.Admit(epoch); err != nil {
+			return err
+		}
+		return work(ctx, s.settings.Config(), p)
+	})
 }
 
 // progress is the latest state of a long call.

@@ -17,11 +17,7 @@ import (
 
 // Promote implements the service.
 func (s *Server) Promote(req *pluginv1.PromoteRequest, out stream) error {
-	return s.runLong(out, func(ctx context.Context, p *progress) error {
-		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
-			return err
-		}
-		c := s.settings.Config()
+	return s.runAdmitted(out, req.GetEpoch(), func(ctx context.Context, c *config.Config, p *progress) error {
 		i, err := s.tryConnect(ctx, c)
 		if err != nil {
 			return errors.Join(s.promoteWithoutSession(ctx, c, req, p), ctx.Err())
@@ -157,16 +153,4 @@ func (s *Server) forceTimelineAbove(ctx context.Context, i *instance.Session, le
 		return err
 	}
 	return reserveTimelines(i.Config, uint32(current), least)
-}
-
-// runCheckpoint requests a checkpoint. It uses a session of its own, because other calls may need
-// the kept session meanwhile.
-func runCheckpoint(ctx context.Context, c *config.Config) error {
-	i, err := instance.Open(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer i.Close()
-	_, err = i.Query(ctx, "CHECKPOINT")
-	return err
 }

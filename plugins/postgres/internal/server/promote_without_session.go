@@ -162,7 +162,7 @@ func (s *Server) signalPromotion(ctx context.Context, c *config.Config, m datadi
 func (s *Server) requireStillRunning(c *config.Config, m datadir.Postmaster) error {
 	now, running, err := datadir.FindPostmaster(c.DataDir)
 	if err == nil && (!running || now.PID != m.PID || now.StartTicks != m.StartTicks) {
-		_, logStart := observerSource{s: s}.StartFailure()
+		_, logStart := s.observer.StartFailure()
 		return refusedErrorf("PostgreSQL ended during its promotion: %s", launch.LastFatal(c, logStart))
 	}
 	return err

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/datadir"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/pgconf"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/rewind"
@@ -20,18 +21,14 @@ func (s *Server) Rewind(req *pluginv1.RewindRequest, out stream) error {
 	if err != nil {
 		return err
 	}
-	return s.runLong(out, func(ctx context.Context, p *progress) error {
-		c := s.settings.Config()
-		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
-			return err
-		}
+	return s.runAdmitted(out, req.GetEpoch(), func(ctx context.Context, c *config.Config, p *progress) error {
 		if err := requireNoProcesses(c); err != nil {
 			return err
 		}
 		if absent, err := datadir.IsAbsent(c.DataDir); err != nil || absent {
 			return refusedErrorf("there is no data directory")
 		}
-		s.setTrouble("", 0)
+		s.observer.SetStartFailure("", 0)
 		s.rewinding.Store(true)
 		defer s.rewinding.Store(false)
 		if _, err := s.settings.Change(c, func(in *pgconf.Intent) { in.Upstream = nil }); err != nil {

@@ -23,7 +23,7 @@ func (s *Server) SelfTest(ctx context.Context, req *pluginv1.SelfTestRequest) (*
 	}
 	subject := selftest.Subject{
 		Config: s.settings.Config(), Self: self, Leader: req.GetLeader(), Thorough: req.GetThorough(),
-		SessionsWork: s.sessionsWork,
+		SessionsWork: func(ctx context.Context) bool { return s.observer.RefreshWithin(ctx, 500*time.Millisecond) },
 	}
 	for _, p := range req.GetPeers() {
 		peer, err := parsePeer(p)
@@ -39,12 +39,4 @@ func (s *Server) SelfTest(ctx context.Context, req *pluginv1.SelfTestRequest) (*
 	subject.Server = server
 	result, err := s.tester.Run(ctx, subject)
 	return result, toStatus(err)
-}
-
-// sessionsWork reports whether the observer gets an answer at once.
-func (s *Server) sessionsWork(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
-	defer cancel()
-	_, err := s.observer.Refresh(ctx)
-	return err == nil
 }

@@ -29,6 +29,8 @@ type Server struct {
 	settings *settings.Keeper
 	roles    *roles.Keeper
 	slots    *slots.Keeper
+	// epochs is set by the first Configure, before any call that has an epoch.
+	epochs *sdk.Epochs
 	// longCall contains a token while a long call runs.
 	longCall chan struct{}
 	// rewinding is true while the long call is a rewind.
@@ -45,11 +47,6 @@ type Server struct {
 	tester  selftest.Tester
 	// adoptedPID is the last server that was found running without the launcher.
 	adoptedPID atomic.Int64
-
-	mu       sync.Mutex
-	epochs   *sdk.Epochs
-	trouble  string
-	logStart int64
 
 	cancel context.CancelFunc
 	wait   sync.WaitGroup
@@ -85,13 +82,6 @@ type observerSource struct {
 // RoleRepair implements observe.Source.
 func (o observerSource) RoleRepair() string { return o.s.roles.RoleRepair() }
 
-// StartFailure implements observe.Source.
-func (o observerSource) StartFailure() (string, int64) {
-	o.s.mu.Lock()
-	defer o.s.mu.Unlock()
-	return o.s.trouble, o.s.logStart
-}
-
 // WhyUnusable implements observe.Source.
 func (o observerSource) WhyUnusable() (why string, halfRewound bool) {
 	broken, err := datadir.Rewinding.IsSet(o.Config())
@@ -104,13 +94,6 @@ func (o observerSource) WhyUnusable() (why string, halfRewound bool) {
 		return "a rewind is under way", false
 	}
 	return rewind.InterruptedMessage, true
-}
-
-// setTrouble notes why a start failed, and where PostgreSQL's log ended before that start.
-func (s *Server) setTrouble(message string, logStart int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.trouble, s.logStart = message, logStart
 }
 
 // AddFindings implements observe.Source.

@@ -3,12 +3,8 @@
 package server
 
 import (
-	"bytes"
 	"context"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -46,7 +42,8 @@ type silentClients struct {
 
 // limitInBackground starts the work if PostgreSQL has many more processes than before.
 func (c *silentClients) limitInBackground(ctx context.Context, s *Server, postmaster int) {
-	if c.busy.Load() || !c.mayBeTooMany(listChildren(postmaster)) {
+	children, _ := process.ListChildren(postmaster) // the postmaster may have ended
+	if c.busy.Load() || !c.mayBeTooMany(children) {
 		return
 	}
 	c.busy.Store(true)
@@ -63,10 +60,10 @@ func (c *silentClients) limitInBackground(ctx context.Context, s *Server, postma
 
 // limit returns when there are few silent clients again. It returns how many it has disconnected.
 func (c *silentClients) limit(ctx context.Context, postmaster int) (ended int) {
-	command := commandLine(postmaster)
+	command := process.CommandLine(postmaster)
 	since := map[int]time.Time{} // when each silent client was first seen
 	for {
-		children := listChildren(postmaster)
+		children, _ := process.ListChildren(postmaster)
 		if !c.mayBeTooMany(children) {
 			return ended
 		}
@@ -109,8 +106,8 @@ func (c *silentClients) mayBeTooMany(children []int) bool {
 // isSilent reports whether a child of the postmaster still waits for the first message of its
 // client. Until then, it has the command line of the postmaster. Afterwards PostgreSQL writes there
 // what the process does.
-func isSilent(pid int, postmasterCommand []byte) bool {
-	return len(postmasterCommand) > 0 && bytes.Equal(commandLine(pid), postmasterCommand)
+func isSilent(pid int, postmasterCommand string) bool {
+	return postmasterCommand != "" && process.CommandLine(pid) == postmasterCommand
 }
 
 // isAsleep reports whether a process waits. If it does not, it may have got a message, and only
@@ -118,26 +115,4 @@ func isSilent(pid int, postmasterCommand []byte) bool {
 func isAsleep(pid int) bool {
 	now, err := process.ReadSleepState(pid)
 	return err == nil && now.Asleep
-}
-
-// commandLine returns the command line of a process. It is empty if the process has ended.
-func commandLine(pid int) []byte { return readProcess(pid, "cmdline") }
-
-// listChildren returns the children of a process, the oldest first. It reads only one file, because
-// pgvigil calls it all the time.
-func listChildren(pid int) (children []int) {
-	for _, word := range bytes.Fields(readProcess(pid, "task/"+strconv.Itoa(pid)+"/children")) {
-		if child, err := strconv.Atoi(string(word)); err == nil {
-			children = append(children, child)
-		}
-	}
-	return children
-}
-
-func readProcess(pid int, file string) []byte {
-	text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), file))
-	if err != nil {
-		return nil // the process has ended
-	}
-	return text
 }

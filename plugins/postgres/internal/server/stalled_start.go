@@ -74,7 +74,7 @@ func (w *startWatch) check(ctx context.Context, s *Server, c *config.Config, m d
 
 // lastWALTrouble returns what PostgreSQL has logged since its start about WAL that it cannot get.
 func (s *Server) lastWALTrouble(c *config.Config) string {
-	_, logStart := observerSource{s: s}.StartFailure()
+	_, logStart := s.observer.StartFailure()
 	return launch.LastWALTrouble(c, logStart)
 }
 
@@ -85,12 +85,12 @@ func (s *Server) endStalledStart(ctx context.Context, c *config.Config, err erro
 	if !errors.As(err, &stalled) {
 		return err
 	}
-	_, logStart := observerSource{s: s}.StartFailure()
+	_, logStart := s.observer.StartFailure()
 	message := "PostgreSQL did not start: " + stalled.why
 	if said := cmp.Or(s.lastWALTrouble(c), launch.LastFatal(c, logStart)); said != "" {
 		message += ". PostgreSQL says: " + said
 	}
-	s.setTrouble(message, logStart)
+	s.observer.SetStartFailure(message, logStart)
 	if err := (launch.Shutdown{Patience: time.Second}).Stop(ctx, c, func(phase string) { p.setPhase(phase, "") }); err != nil {
 		return fmt.Errorf("%s: %w", message, err)
 	}

@@ -34,11 +34,7 @@ func (s *Server) Start(req *pluginv1.StartRequest, out stream) error {
 		}
 		upstream = &p
 	}
-	return s.runLong(out, func(ctx context.Context, p *progress) error {
-		if err := s.epochs.Admit(req.GetEpoch()); err != nil {
-			return err
-		}
-		c := s.settings.Config()
+	return s.runAdmitted(out, req.GetEpoch(), func(ctx context.Context, c *config.Config, p *progress) error {
 		as := startOptions{upstream, req.GetSynchronousStandbyNames(), upstream == nil && req.GetLeads()}
 		if err := s.startServer(ctx, c, as, p); err != nil {
 			return s.endStalledStart(ctx, c, err, p)
@@ -89,7 +85,7 @@ func (s *Server) launchServer(ctx context.Context, c *config.Config, as startOpt
 	if err != nil {
 		return s.noteNotStarted(ctx, err)
 	}
-	s.setTrouble("", l.LogStart)
+	s.observer.SetStartFailure("", l.LogStart)
 	before := settings.DetachedStart{
 		SyncNames: as.syncNames, End: end, ControlWritten: control, AutoConfWritten: settings.AutoConfTime(c),
 	}
@@ -113,8 +109,8 @@ func (s *Server) rehearseUnitStart(ctx context.Context, c *config.Config) error 
 // reason.
 func (s *Server) noteNotStarted(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
-		_, logStart := observerSource{s: s}.StartFailure()
-		s.setTrouble("PostgreSQL was not started: "+status.Convert(err).Message(), logStart)
+		_, logStart := s.observer.StartFailure()
+		s.observer.SetStartFailure("PostgreSQL was not started: "+status.Convert(err).Message(), logStart)
 	}
 	return err
 }
@@ -297,7 +293,7 @@ func (s *Server) startFailed(ctx context.Context, l *launch.Launched) error {
 	if why == "" {
 		why = "no reason found in " + s.settings.Config().LogFile
 	}
-	s.setTrouble("PostgreSQL did not start: "+why, l.LogStart)
+	s.observer.SetStartFailure("PostgreSQL did not start: "+why, l.LogStart)
 	if meansDivergence(why) || needsOtherData(ctx, s.settings.Config()) {
 		return status.Errorf(codes.OutOfRange, "PostgreSQL did not start: %s", why)
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/basebackup"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/config"
-	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/launch"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/rewind"
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
@@ -128,14 +127,8 @@ func (s *Server) restsBeforeEndOfWAL(ctx context.Context, c *config.Config) bool
 		return false
 	}
 	defer i.Close()
-	v, err := i.ReadSettings(ctx)
-	if err != nil {
-		return false
-	}
-	var look replayState
-	err = instance.Poll(ctx, time.Millisecond, func() (bool, error) {
-		look, err = readReplayState(ctx, i, v.StartupPID)
-		return look.atRest || look.replayed >= look.received, err
+	look, err := pollReplay(ctx, i, func(look replayState) (bool, error) {
+		return look.atRest || look.replayed >= look.received, nil
 	})
 	return err == nil && look.replayed < look.received
 }

@@ -20,9 +20,6 @@ import (
 // postgres. Then pgvigil's own role or another database is used. If no login works, the error is
 // what the server answered to the configured superuser.
 func ConnectLocal(ctx context.Context, c *config.Config, a Address, limit time.Duration) (*Conn, error) {
-	if a.SocketDir == "" {
-		a = Address{SocketDir: c.SocketDir, Port: c.Port}
-	}
 	role, places, readCatalog := c.Superuser, standardDatabases(), false
 	var first error
 	for {
@@ -53,6 +50,15 @@ func ConnectLocal(ctx context.Context, c *config.Config, a Address, limit time.D
 	}
 }
 
+// ConnectDatabase connects to one database of the server of this host, as ConnectLocal does.
+func ConnectDatabase(ctx context.Context, c *config.Config, a Address, database string) (*Conn, error) {
+	conn, err := loginAttempt{c.Superuser, database}.connectLocal(ctx, c, a, 0)
+	if IsRefusal(err) {
+		return loginAttempt{config.Account{Username: config.OwnRole}, database}.connectLocal(ctx, c, a, 0)
+	}
+	return conn, err
+}
+
 const allDatabasesClosed = "no database accepts connections: open one in single-user mode (docs/troubleshoot.md, pgvigil works with another login)"
 
 func (w loginAttempt) connectLocal(
@@ -61,6 +67,9 @@ func (w loginAttempt) connectLocal(
 	a Address,
 	limit time.Duration,
 ) (*Conn, error) {
+	if a.SocketDir == "" {
+		a = Address{SocketDir: c.SocketDir, Port: c.Port}
+	}
 	cfg, err := w.connectionConfig(
 		pgconf.Peer{Host: a.SocketDir, Port: a.Port},
 		"sslmode=disable",

@@ -5,8 +5,6 @@ package settings
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -78,9 +76,5 @@ func withoutRefused(auto []string, refused map[pgconf.Line]string) []string {
 
 // AutoConfTime returns when postgresql.auto.conf was last written, or the zero time.
 func AutoConfTime(c *config.Config) time.Time {
-	info, err := os.Stat(filepath.Join(c.DataDir, "postgresql.auto.conf"))
-	if err != nil {
-		return time.Time{}
-	}
-	return info.ModTime()
+	return pgconf.ModTime(c.DataDir, "postgresql.auto.conf")
 }

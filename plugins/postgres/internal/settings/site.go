@@ -219,10 +219,8 @@ func diagnosticPath(c *config.Config, l pgconf.Line) []string {
 	case pgconf.Ident:
 		list, name = c.Ident, "ident"
 	}
-	for i, text := range list {
-		if text == l.Text {
-			return sdk.Path(name, strconv.Itoa(i))
-		}
+	if i := slices.Index(list, l.Text); i >= 0 {
+		return sdk.Path(name, strconv.Itoa(i))
 	}
 	return nil
 }

@@ -55,10 +55,7 @@ func (s *Keeper) KeepDetached() {
 func (s *Keeper) RemoveStandbyTimeouts(c *config.Config) error {
 	s.files.Lock()
 	defer s.files.Unlock()
-	if !pgconf.HasOutdatedTimeouts(c) {
-		return nil
-	}
-	if err := pgconf.RemoveStandbyTimeouts(c); err != nil {
+	if changed, err := pgconf.RemoveStandbyTimeouts(c); err != nil || !changed {
 		return err
 	}
 	return instance.Reload(c)

@@ -5,10 +5,10 @@ package settings
 import (
 	"context"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/postgres/internal/instance"
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/session"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/syncnames"
 )
 
@@ -34,19 +34,9 @@ type walsender struct {
 }
 
 func readWalsenders(ctx context.Context, i *instance.Session) ([]walsender, error) {
-	sets, err := i.Query(ctx, sendersSQL)
-	if err != nil {
-		return nil, err
-	}
-	var out []walsender
-	for _, row := range sets[0] {
-		pid, err := strconv.Atoi(row[0])
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, walsender{pid: pid, name: row[1], counts: row[2] == "t", sent: row[3], failover: row[4] == "t"})
-	}
-	return out, nil
+	return session.Collect(ctx, i.Conn, sendersSQL, func(r *session.Row) walsender {
+		return walsender{pid: int(r.Int(0, 10)), name: r.Cells[1], counts: r.Bool(2), sent: r.Cells[3], failover: r.Bool(4)}
+	})
 }
 
 // senderProof proves that no walsender works by an earlier synchronous_standby_names in a way that

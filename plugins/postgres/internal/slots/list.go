@@ -30,22 +30,12 @@ type replicationSlot struct {
 type slotList []replicationSlot
 
 func readSlots(ctx context.Context, conn *session.Conn) (slotList, error) {
-	sets, err := conn.Query(ctx, slotListSQL)
-	if err != nil {
-		return nil, err
-	}
-	var out slotList
-	for _, row := range sets[0] {
-		confirmed, err := wal.ParseLSN(row[5])
-		if err != nil {
-			return nil, err
+	return session.Collect(ctx, conn, slotListSQL, func(r *session.Row) replicationSlot {
+		return replicationSlot{
+			name: r.Cells[0], logical: r.Bool(1), active: r.Bool(2),
+			failover: r.Cells[3] == "true", synced: r.Cells[4] == "true", confirmed: r.LSN(5),
 		}
-		out = append(out, replicationSlot{
-			name: row[0], logical: row[1] == "t", active: row[2] == "t",
-			failover: row[3] == "true", synced: row[4] == "true", confirmed: confirmed,
-		})
-	}
-	return out, nil
+	})
 }
 
 // readSlotsOf reads the slots of another member.

@@ -64,14 +64,11 @@ func readPhysicalSlots(ctx context.Context, conn *session.Conn) (map[string]phys
 		return nil, err
 	}
 	slots := map[string]physicalSlot{}
-	for _, row := range sets[0] {
-		restart, err := wal.ParseLSN(row[1])
-		if err != nil {
-			return nil, err
-		}
-		slots[row[0]] = physicalSlot{restart, row[2] == "t", row[3] == "t"}
+	var row session.Row
+	for _, row.Cells = range sets[0] {
+		slots[row.Cells[0]] = physicalSlot{row.LSN(1), row.Bool(2), row.Bool(3)}
 	}
-	return slots, nil
+	return slots, row.Err
 }
 
 // primaryNeeds is what a primary says about the WAL that is still needed.

@@ -16,15 +16,11 @@ type Record struct {
 	End LSN
 	// Prev is the position of the record before it.
 	Prev LSN
-	// XID is the number of the transaction, or 0 if there is none.
-	XID uint32
 	// Manager is the number of the resource manager.
 	Manager byte
 	// Info is the flag byte, with the operation in the upper half.
 	Info byte
-	// Bytes is the length of the whole record, without page headers.
-	Bytes int
-	body  []byte
+	body []byte
 }
 
 // parseRecord splits a complete record into its parts. It returns false if the checksum is wrong.
@@ -36,8 +32,8 @@ func parseRecord(start, end LSN, raw []byte) (Record, bool) {
 	}
 	return Record{
 		Start: start, End: alignUp(end),
-		Prev: LSN(binary.LittleEndian.Uint64(raw[8:])), XID: binary.LittleEndian.Uint32(raw[4:]),
-		Info: raw[16], Manager: raw[17], Bytes: len(raw), body: raw[recordHeader:],
+		Prev: LSN(binary.LittleEndian.Uint64(raw[8:])),
+		Info: raw[16], Manager: raw[17], body: raw[recordHeader:],
 	}, true
 }
 
