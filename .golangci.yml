@@ -25,6 +25,8 @@ linters:
           msg: wait for a condition, not for a time
         - pattern: ^fmt\.Print(f|ln)?$
           msg: standard output belongs to the handshake of plugins and to the data of the CLI; write to a given writer
+        - pattern: ^pgconf\.(WriteConfigFiles|WritePasswords|ReplaceAutoConf|AdoptSettings|RemoveStandbyTimeouts)$
+          msg: only package settings writes the configuration files of PostgreSQL
     depguard:
       # What each package may import, and why.
       rules:
@@ -216,12 +218,22 @@ linters:
             - {pkg: github.com/hashicorp/hcl, desc: every plugin of a third party would get this dependency}
             - {pkg: go.etcd.io/etcd, desc: every plugin of a third party would get this dependency}
             - {pkg: github.com/jackc/pgx, desc: every plugin of a third party would get this dependency}
+        postgres-owners: # settings, roles and slots each have one owner
+          files: ["**/plugins/postgres/internal/{settings,roles,slots}/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/pgvigil/pgvigil/plugins/postgres/internal/settings, desc: package server connects the owners}
+            - {pkg: github.com/pgvigil/pgvigil/plugins/postgres/internal/roles, desc: package server connects the owners}
+            - {pkg: github.com/pgvigil/pgvigil/plugins/postgres/internal/slots, desc: package server connects the owners}
+            - {pkg: google.golang.org/grpc, desc: package server chooses the status of an error}
   exclusions:
     presets: [std-error-handling]
     rules:
       - path: plugins/postgres/internal/process/datadir_processes\.go
         linters: [forbidigo]
         text: not for a time # a process between two system calls gives no event to wait for
+      - path: plugins/postgres/internal/settings/
+        linters: [forbidigo]
+        text: only package settings
       - path: _test\.go
         linters: [forbidigo]
         text: standard output
