@@ -46,6 +46,7 @@ func (i *Session) ReloadAndWait(ctx context.Context, in pgconf.Intent) error {
 	})
 }
 
+// SendReload makes the server read its files, and does not wait.
 func (i *Session) SendReload() error { return syscall.Kill(i.Server.PID, syscall.SIGHUP) }
 
 // Reload makes the running server read its files. It does nothing if no server runs.
@@ -94,6 +95,7 @@ type Settings struct {
 	StartupPID int
 }
 
+// ReadSettings returns the settings that this session sees.
 func (i *Session) ReadSettings(ctx context.Context) (v Settings, err error) {
 	row, err := i.QueryRow(ctx, `SELECT current_setting('primary_conninfo'), current_setting('primary_slot_name'),
  current_setting('restore_command'), current_setting('synchronous_standby_names'),

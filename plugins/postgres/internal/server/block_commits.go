@@ -55,9 +55,8 @@ const restPatience = 300 * time.Millisecond
 // true if the standby certainly has nothing after its last complete record. It is false if the
 // standby takes too long.
 func waitForRest(ctx context.Context, i *instance.Session) (whole bool, err error) {
-	impatient := time.Now().Add(restPatience)
-	look, err := pollReplay(ctx, i, func(look replayState) (bool, error) {
-		return look.atRest || time.Now().After(impatient), nil
+	look, err := pollReplay(ctx, i, func(look replayState, waited time.Duration) (bool, error) {
+		return look.atRest || waited > restPatience, nil
 	})
 	if err != nil || !look.atRest {
 		return false, err

@@ -5,6 +5,7 @@ package server
 import (
 	"context"
 	"errors"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -53,7 +54,7 @@ func (s *Server) confirmByReplay(ctx context.Context, i *instance.Session, req *
 // at rest. It returns the end of the last replayed record.
 func (s *Server) awaitReplay(ctx context.Context, i *instance.Session, until wal.LSN) (wal.LSN, error) {
 	var blockers replayBlockers
-	look, err := pollReplay(ctx, i, func(look replayState) (bool, error) {
+	look, err := pollReplay(ctx, i, func(look replayState, _ time.Duration) (bool, error) {
 		if look.atRest || look.replayed >= until {
 			return true, nil
 		}

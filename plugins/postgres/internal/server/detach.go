@@ -292,16 +292,17 @@ func (s *Server) answerDetach(b *settings.DetachedStart) *pluginv1.DetachRespons
 }
 
 // pollReplay looks at the replay of a standby until done returns true, and returns the last look.
-func pollReplay(ctx context.Context, i *instance.Session, done func(replayState) (bool, error)) (look replayState, err error) {
+func pollReplay(ctx context.Context, i *instance.Session, done func(look replayState, waited time.Duration) (bool, error)) (look replayState, err error) {
 	v, err := i.ReadSettings(ctx)
 	if err != nil {
 		return look, err
 	}
+	began := time.Now()
 	err = instance.Poll(ctx, time.Millisecond, func() (bool, error) {
 		if look, err = readReplayState(ctx, i, v.StartupPID); err != nil {
 			return false, err
 		}
-		return done(look)
+		return done(look, time.Since(began))
 	})
 	return look, err
 }

@@ -127,7 +127,7 @@ func (s *Server) restsBeforeEndOfWAL(ctx context.Context, c *config.Config) bool
 		return false
 	}
 	defer i.Close()
-	look, err := pollReplay(ctx, i, func(look replayState) (bool, error) {
+	look, err := pollReplay(ctx, i, func(look replayState, _ time.Duration) (bool, error) {
 		return look.atRest || look.replayed >= look.received, nil
 	})
 	return err == nil && look.replayed < look.received
