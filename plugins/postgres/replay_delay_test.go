@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgvigil/pgvigil/plugins/postgres/internal/wal"
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
 )
@@ -75,9 +76,10 @@ func (h *host) awaitDelay(t testing.TB, want string) {
 func (h *host) awaitDelayedCommit(t testing.TB, primary *host) {
 	t.Helper()
 	primary.mustSQL(t, "INSERT INTO load VALUES (1)")
-	end := primary.await(t, "known", func(o *pluginv1.ObserveResponse) bool { return o.GetLsn() != 0 }).GetLsn()
+	end, err := wal.ParseLSN(primary.mustSQL(t, "SELECT pg_current_wal_flush_lsn()"))
+	must(t, "end of the WAL", err)
 	h.await(t, "delayed", func(o *pluginv1.ObserveResponse) bool {
-		return o.GetReceivedLsn() >= end && o.GetReplayedLsn() < end
+		return o.GetReceivedLsn() >= uint64(end) && o.GetReplayedLsn() < uint64(end)
 	})
 	const waits = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'RecoveryApplyDelay'"
 	plugintest.Eventually(t, "the standby waits", func() bool { return h.mustSQL(t, waits) == "1" })
