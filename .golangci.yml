@@ -160,10 +160,19 @@ linters:
           deny:
             - {pkg: net/http, desc: the package needs no network}
             - {pkg: github.com/pgvigil/pgvigil, desc: package config imports this package}
+        cli: # flags and printing, and the packages that commands use
+          files:
+            - "**/supervisor/cmd/pgvigil/*.go"
+            - "**/supervisor/internal/cli/**"
+            - "**/supervisor/internal/host/**"
+            - "**/supervisor/internal/api/client/*.go"
+            - "!$test"
+          deny:
+            - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/loop, desc: commands reach the supervisor through its REST interface}
+            - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/daemon$, desc: commands reach the supervisor through its REST interface}
         doctor:
           files: ["**/supervisor/internal/host/doctor/*.go", "!$test"]
           deny:
-            - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/loop, desc: the doctor only reports}
             - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/cli, desc: the doctor does not depend on its callers}
             - {pkg: google.golang.org/grpc, desc: the doctor calls plugins through the plugin host}
         render: # turns values into text, and needs no files and no network

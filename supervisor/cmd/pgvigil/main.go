@@ -14,7 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 )
 
 // version is set by the linker in released builds.
@@ -28,7 +28,7 @@ func main() {
 		OutTerminal:    term.IsTerminal(int(os.Stdout.Fd())),
 		Version:        buildVersion(),
 		ServeDCS:       serveDCS,
-		DropPrivileges: daemon.DropPrivileges,
+		DropPrivileges: account.DropPrivileges,
 	}
 	code := app.Run(ctx, os.Args[1:])
 	stop()

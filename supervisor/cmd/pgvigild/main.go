@@ -18,6 +18,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging"
 )
 
@@ -121,7 +122,7 @@ func runDaemon(paths []string) error {
 }
 
 func runWith(cfg *config.Config, paths []string, reload <-chan os.Signal) error {
-	if err := daemon.DropPrivileges(cfg.Server.User, cfg.RunDir, cfg.StateDir); err != nil {
+	if err := account.DropPrivileges(cfg.Server.User, cfg.RunDir, cfg.StateDir); err != nil {
 		return err
 	}
 	ctx, detach := signal.NotifyContext(context.Background(), syscall.SIGUSR1)

@@ -7,16 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 // adoptionPlan is the output of adopt --plan as JSON or YAML.
@@ -153,27 +153,18 @@ func (a *App) withPlugin(
 	cfg *config.Config,
 	kind pluginhost.Kind,
 	f func(context.Context, *pluginhost.Probe, []byte) error,
-) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*pluginTimeout)
+) error {
+	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
 	defer cancel()
 	i := slices.IndexFunc(cfg.Plugins(), func(b config.PluginBlock) bool { return b.Kind == string(kind) })
 	if i < 0 {
 		return usageErrorf("the configuration has no block %s", kind)
 	}
-	block := cfg.Plugins()[i]
-	probe := pluginhost.NewProbe(slog.New(slog.DiscardHandler), daemon.PluginSpecs(cfg)[i])
-	defer func() { err = errors.Join(err, probe.Close()) }()
-	if err := probe.Open(ctx); err != nil {
-		return err
-	}
-	body, _, diags, err := daemon.CheckBody(ctx, cfg, block, daemon.ProbedPlugin{Probe: probe})
-	if err != nil {
-		return err
-	}
-	if diags.HasErrors() {
+	diags, err := blocks.Use(ctx, cfg, cfg.Plugins()[i], f)
+	if err == nil && diags.HasErrors() {
 		return a.reportUnusableConfig(diags)
 	}
-	return f(ctx, probe, body)
+	return err
 }
 
 func (a *App) writePlan(w io.Writer, plan adoptionPlan) error {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
 
@@ -95,9 +95,9 @@ changed the secret of the cluster, run the command again.`,
 		if err != nil {
 			return err
 		}
-		owner := daemon.Account{UID: os.Geteuid(), GID: os.Getegid()}
+		owner := account.Account{UID: os.Geteuid(), GID: os.Getegid()}
 		if user != "" {
-			if owner, err = daemon.FindUser(user); err != nil {
+			if owner, err = account.Find(user); err != nil {
 				return usageErrorf("--user %s: %w", user, err)
 			}
 		}
@@ -125,7 +125,7 @@ func (a *App) loadCertificateConfig() (*config.Config, error) {
 // makeCertificates creates the certificates with the rights of the user who runs the supervisor and
 // PostgreSQL. The result written is true if a file was missing or had to be replaced.
 func makeCertificates(cfg *config.Config) (written bool, err error) {
-	owner, err := daemon.FindUser(cfg.Server.User)
+	owner, err := account.Find(cfg.Server.User)
 	if os.Geteuid() == 0 && err != nil {
 		return false, codedErrorf(ExitError, "%w", err)
 	}

@@ -3,14 +3,13 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 func (a *App) configCommand() *cobra.Command {
@@ -38,7 +37,7 @@ The exit code is 0 if the supervisor can use the configuration, and 2 otherwise.
 			path, _ := a.configPath()
 			paths = []string{path}
 		}
-		diags := validateConfig(c.Context(), !*noPlugins, paths...)
+		diags := blocks.Validate(c.Context(), !*noPlugins, paths...)
 		if err := writeDiagnostics(a.Out, diags, f.value, a.useColour()); err != nil {
 			return err
 		}
@@ -51,18 +50,6 @@ The exit code is 0 if the supervisor can use the configuration, and 2 otherwise.
 		return nil
 	}
 	return c
-}
-
-// validateConfig checks configurations as the supervisor does when it starts.
-func validateConfig(ctx context.Context, plugins bool, paths ...string) *config.Diagnostics {
-	cfg, diags := config.Load(paths...)
-	if cfg != nil && plugins {
-		_, found := cfg.ReadSecrets()
-		diags.Merge(found)
-		diags.Merge(cfg.CheckCertificates(time.Now()))
-		checkPlugins(ctx, cfg, diags)
-	}
-	return diags
 }
 
 func writeDiagnostics(w io.Writer, diags *config.Diagnostics, format string, colour bool) error {

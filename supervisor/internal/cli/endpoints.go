@@ -21,7 +21,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sockets"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 )
 
 const (
@@ -199,7 +199,7 @@ func strangerListening(cfg *config.Config) string {
 	if !found || s.UID == 0 || s.UID == os.Geteuid() {
 		return ""
 	}
-	if owner, err := daemon.FindUser(cfg.Server.User); err == nil && owner.UID == s.UID {
+	if owner, err := account.Find(cfg.Server.User); err == nil && owner.UID == s.UID {
 		return ""
 	}
 	return fmt.Sprintf("%s listens there, and not the supervisor", s.Holder())

@@ -18,6 +18,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 // importRun is one run of pgvigil import patroni.
@@ -191,7 +192,7 @@ func (r *importRun) report(ctx context.Context, result patroni.Result, dir strin
 	if more, _ := filepath.Glob(filepath.Join(r.dir, "conf.d/*.hcl")); len(more) > 0 && dir != r.dir {
 		paths = append(paths, filepath.Join(r.dir, "conf.d"))
 	}
-	diags := validateConfig(ctx, !r.noPlugins, paths...)
+	diags := blocks.Validate(ctx, !r.noPlugins, paths...)
 	var text strings.Builder
 	if err := diags.WriteText(&text, r.app.useColour()); err != nil {
 		return err

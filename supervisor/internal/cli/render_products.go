@@ -11,10 +11,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
-	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
 	"golang.org/x/sys/unix"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
 )
 
 // These functions describe the configuration of each product. render prints it, and setup --apply
@@ -136,7 +137,7 @@ func (r *renderer) describeKeepalived(ctx context.Context) (k render.Keepalived,
 // belongsToOthers reports whether a path exists, and does not belong to the supervisor's user.
 func (r *renderer) belongsToOthers(path string) bool {
 	var st unix.Stat_t
-	owner, err := daemon.FindUser(r.cfg.Server.User)
+	owner, err := account.Find(r.cfg.Server.User)
 	return unix.Stat(path, &st) == nil && (err != nil || int(st.Uid) != owner.UID)
 }
 

@@ -18,7 +18,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/rotation"
@@ -45,7 +45,7 @@ func (a *App) newRotatingHost() (*rotatingHost, error) {
 		return nil, usageErrorf("this command is for clusters as pgvigil setup creates them: in %s, with one secret for certificates "+
 			"and heartbeats. For others, see \"Rotating by hand\" in docs/tls.md", platform.ConfigDir)
 	}
-	owner, err := daemon.FindUser(cfg.Server.User)
+	owner, err := account.Find(cfg.Server.User)
 	files := rotation.Files{Cluster: cfg.Cluster.Name, Secret: cfg.Certificates.SecretFile, UID: owner.UID, GID: owner.GID}
 	return &rotatingHost{a, cfg, instance, files}, err
 }

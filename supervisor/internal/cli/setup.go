@@ -17,9 +17,10 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 // setupRun is one run of pgvigil setup.
@@ -184,8 +185,8 @@ func fileOwner() (setup.Owner, error) {
 		}
 		name = me.Username
 	}
-	account, err := daemon.FindUser(name)
-	return setup.Owner{Name: name, UID: account.UID, GID: account.GID}, err
+	found, err := account.Find(name)
+	return setup.Owner{Name: name, UID: found.UID, GID: found.GID}, err
 }
 
 // hasSecret reports whether a file with a secret exists. With --dry-run it always returns true,
@@ -243,7 +244,7 @@ func (r *setupRun) makeCertificates() error {
 
 // checkPlan validates the new configuration together with the existing files in conf.d.
 func (r *setupRun) checkPlan(ctx context.Context, stage *setup.Stage) error {
-	diags := validateConfig(ctx, !r.noPlugins, append([]string{stage.ConfigPath()}, r.moreFiles()...)...)
+	diags := blocks.Validate(ctx, !r.noPlugins, append([]string{stage.ConfigPath()}, r.moreFiles()...)...)
 	var text strings.Builder
 	if err := diags.WriteText(&text, r.app.useColour()); err != nil {
 		return err

@@ -11,10 +11,11 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
@@ -51,7 +52,7 @@ func (r *setupRun) keepPresentPaths() {
 
 // applyPresent applies the configuration that is there.
 func (r *setupRun) applyPresent(ctx context.Context) error {
-	if diags := validateConfig(ctx, !r.noPlugins, r.plan.Dir); diags.HasErrors() {
+	if diags := blocks.Validate(ctx, !r.noPlugins, r.plan.Dir); diags.HasErrors() {
 		return r.app.reportUnusableConfig(diags)
 	}
 	cfg, diags := config.Load(r.plan.Dir)
@@ -101,9 +102,9 @@ func (r *setupRun) applyNew(ctx context.Context, stage *setup.Stage) error {
 	}
 	if dir := r.plan.DirectoryToCreate(r.owner); dir != "" {
 		plan.Add("create "+dir+" for the user "+r.owner.Name, func(context.Context) (string, error) {
-			account, err := daemon.FindUser(r.owner.Name)
+			found, err := account.Find(r.owner.Name)
 			if err == nil {
-				err = account.MakeDir(dir)
+				err = found.MakeDir(dir)
 			}
 			return "", err
 		})

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/tickle"
 )
 
@@ -30,7 +30,7 @@ func (a *App) tickleCommand() *cobra.Command {
 			fmt.Fprintln(a.Err, `There is nothing to do, because no router "keepalived" has a virtual address.`)
 			return nil
 		}
-		program := daemon.FindProgram("pgvigil-tickle")
+		program := platform.OwnProgram("pgvigil-tickle")
 		err = syscall.Exec(program, []string{
 			program, "--address", address.String(), "--port", strconv.Itoa(int(*port)),
 			"--secret-file", cfg.Heartbeats.SecretFile,

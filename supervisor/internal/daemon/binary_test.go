@@ -17,6 +17,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/launcherfiles"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/procfs"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 )
 
 // outcome runs pgvigild with a configuration until it exits. It returns the exit status and the
@@ -143,11 +144,11 @@ func makeOwned(t *testing.T, dir string) {
 	if os.Geteuid() != 0 {
 		return
 	}
-	account, err := FindUser("postgres")
+	postgres, err := account.Find("postgres")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chown(dir, account.UID, account.GID); err != nil {
+	if err := os.Chown(dir, postgres.UID, postgres.GID); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -181,30 +182,5 @@ func install(t *testing.T, dir, name string) {
 	)
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// Ensure the error for a user that does not exist names the user and says what to do.
-func TestNoSuchUser(t *testing.T) {
-	_, err := FindUser("no-such-user")
-	if err == nil || !strings.Contains(err.Error(), `operating system user "no-such-user" does not exist`) ||
-		!strings.Contains(err.Error(), "set user in block postgres") {
-		t.Errorf("error %v", err)
-	}
-	if _, err := FindUser("root"); err == nil || !strings.Contains(err.Error(), "PostgreSQL refuses to run as root") {
-		t.Errorf("error %v", err)
-	}
-}
-
-// Ensure the owner of a new directory can also enter the new directories above it.
-func TestMakeDir(t *testing.T) {
-	dir := filepath.Join(place(t), "above", "below")
-	if err := makeDir(dir); err != nil {
-		t.Fatal(err)
-	}
-	for path, want := range map[string]os.FileMode{dir: 0o700, filepath.Dir(dir): 0o755} {
-		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != want {
-			t.Errorf("%s: %v, %v", path, info.Mode(), err)
-		}
 	}
 }

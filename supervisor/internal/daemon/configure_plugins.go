@@ -14,6 +14,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 // minRetryWait and maxRetryWait bound the time between two attempts to configure a router. The time
@@ -85,7 +86,7 @@ func (c *configurer) configureAll(ctx context.Context, cfg *config.Config) (*con
 			late = append(late, j.block) // the next attempt follows at once and logs the reason
 			continue
 		}
-		diags.Append(locateFindings(found, j.paths)...)
+		diags.Append(blocks.Locate(found, j.paths)...)
 		switch {
 		case err != nil:
 			err = fmt.Errorf("%s: %w", j.block, err)
@@ -113,7 +114,7 @@ func (c *configurer) validateBodies(
 		if p == nil || string(p.Kind()) != b.Kind {
 			continue // the plugin was added after the start, so it needs a restart
 		}
-		body, paths, diags, err := CheckBody(ctx, cfg, b, p)
+		body, paths, diags, err := blocks.Check(ctx, cfg, b, p)
 		all.Merge(diags)
 		switch {
 		case err != nil && isOptional(b):
@@ -182,11 +183,11 @@ func (c *configurer) configureRouter(ctx context.Context, cfg *config.Config, b 
 	if err := p.WaitUntilReady(ctx); err != nil {
 		return err
 	}
-	body, paths, diags, err := CheckBody(ctx, cfg, b, p)
+	body, paths, diags, err := blocks.Check(ctx, cfg, b, p)
 	if err == nil && !diags.HasErrors() {
 		var found []pluginhost.Diagnostic
 		found, err = p.Configure(ctx, body)
-		diags.Append(locateFindings(found, paths)...)
+		diags.Append(blocks.Locate(found, paths)...)
 	}
 	if err == nil {
 		err = diags.Err()

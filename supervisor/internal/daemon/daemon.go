@@ -24,6 +24,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/loop"
 	"github.com/pgvigil/pgvigil/supervisor/internal/peers"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/notifications"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/status"
@@ -93,7 +94,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	policy.Watchdog = dog.ReservedTimeout()
 	d.settings = clustersettings.New(filepath.Join(d.Config.StateDir, settingsFile), d.Log)
 	d.events = events.New(filepath.Join(d.Config.StateDir, eventsFile), store.Token, d.Log)
-	specs := PluginSpecs(d.Config)
+	specs := blocks.Specs(d.Config)
 	d.addClusterParameters(specs)
 	plugins := newConfigurer(d.Log, specs)
 	notifier := newNotifier(d.Log, d.Config.Timing.TTL)

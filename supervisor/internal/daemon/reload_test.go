@@ -18,6 +18,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 const routerBlock = `router "example" { path = %q }`
@@ -45,7 +46,7 @@ func newReloading(t *testing.T, installed bool) *reloading {
 		Config: cfg, Log: r.journal.logger(), Level: new(slog.LevelVar),
 		Load: func() (*config.Config, *config.Diagnostics) { return config.Load(r.file) },
 	}
-	specs := slices.DeleteFunc(PluginSpecs(cfg), func(s pluginhost.Spec) bool { return !s.Optional })
+	specs := slices.DeleteFunc(blocks.Specs(cfg), func(s pluginhost.Spec) bool { return !s.Optional })
 	r.c = newConfigurer(r.Log, specs)
 	if err := r.c.host.Open(t.Context()); err != nil {
 		t.Fatal(err)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
 	"github.com/pgvigil/pgvigil/supervisor/internal/fencing/watchdog"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
@@ -83,9 +83,8 @@ func (d *Doctor) Run(ctx context.Context) []Finding {
 		asked.note("configuration.postgres", "if PostgreSQL will run on this host, add a postgres block",
 			"there is no postgres block, so this host can run a member of the embedded etcd, but no supervisor")
 	}
-	for i, spec := range daemon.PluginSpecs(d.Config) {
-		block := d.Config.Plugins()[i]
-		ask := func(ctx context.Context, r *report) { d.checkPlugin(ctx, r, block, spec) }
+	for _, block := range d.Config.Plugins() {
+		ask := func(ctx context.Context, r *report) { d.checkPlugin(ctx, r, block) }
 		checks = append(checks, check{"plugins." + block.Name, ask})
 	}
 	found := make([][]Finding, len(checks))
@@ -204,7 +203,7 @@ func (d *Doctor) askSupervisor(ctx context.Context, r *report) *api.Status {
 }
 
 func (d *Doctor) checkLauncher(_ context.Context, r *report) {
-	path := daemon.LauncherPath()
+	path := platform.LauncherPath()
 	switch info, err := os.Stat(path); {
 	case err != nil:
 		r.fail("plugins.launcher", "install the package of pgvigil again, or put the launcher into the directory of pgvigil",

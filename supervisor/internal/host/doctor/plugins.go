@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -14,16 +13,16 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 // checkPlugin starts a second process of a plugin, next to that of a running supervisor. The plugin
 // validates its block and checks its product.
-func (d *Doctor) checkPlugin(ctx context.Context, r *report, block config.PluginBlock, spec pluginhost.Spec) {
+func (d *Doctor) checkPlugin(ctx context.Context, r *report, block config.PluginBlock) {
 	id := "plugins." + block.Name
-	probe := pluginhost.NewProbe(slog.New(slog.DiscardHandler), spec)
+	probe := blocks.NewProbe(d.Config, block)
 	defer func() {
 		if err := probe.Close(); err != nil {
 			r.warn(id, "", "%v", err)
@@ -35,16 +34,16 @@ func (d *Doctor) checkPlugin(ctx context.Context, r *report, block config.Plugin
 		return
 	}
 	r.ok(id, "%s %s, protocol %d, %s", block.Name, probe.Info().Version, handshake.ProtocolVersion, block.Command)
-	body, _, diags, err := daemon.CheckBody(ctx, d.Config, block, daemon.ProbedPlugin{Probe: probe})
+	body, _, diags, err := blocks.Check(ctx, d.Config, block, probe)
 	addDiagnostics(r, diags)
 	switch {
 	case err != nil:
 		r.fail(id, "", "%v", err)
 	case diags.HasErrors():
-	case spec.Kind == pluginhost.KindDCS:
-		d.checkDCS(ctx, r, probe, block, body)
-	case spec.Kind == pluginhost.KindRouter:
-		d.checkRouter(ctx, r, probe, block, body)
+	case pluginhost.Kind(block.Kind) == pluginhost.KindDCS:
+		d.checkDCS(ctx, r, probe.Probe, block, body)
+	case pluginhost.Kind(block.Kind) == pluginhost.KindRouter:
+		d.checkRouter(ctx, r, probe.Probe, block, body)
 	}
 	if body != nil {
 		checkPluginSecrets(r, block, body)

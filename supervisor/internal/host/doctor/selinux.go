@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 )
 
 // copiedFileTypes lists the SELinux types of files that were copied or unpacked by hand. systemd
@@ -26,9 +26,9 @@ func (d *Doctor) checkSELinux(_ context.Context, r *report) {
 	if enforce, _ := os.ReadFile("/sys/fs/selinux/enforce"); strings.TrimSpace(string(enforce)) != "1" {
 		return
 	}
-	programs := []string{"/usr/bin/pgvigild", daemon.LauncherPath()}
-	for _, spec := range daemon.PluginSpecs(d.Config) {
-		programs = append(programs, spec.Command)
+	programs := []string{"/usr/bin/pgvigild", platform.LauncherPath()}
+	for _, block := range d.Config.Plugins() {
+		programs = append(programs, block.Command)
 	}
 	checkLabels(r, programs, labelOf)
 }

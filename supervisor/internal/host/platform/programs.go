@@ -5,7 +5,9 @@ package platform
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -59,4 +61,19 @@ func InstalledVersion(ctx context.Context, program, option string, otherwise Ver
 // installed, it answers for the HAProxy of the distribution.
 func (p Platform) HasOldHAProxy(ctx context.Context) bool {
 	return InstalledVersion(ctx, "haproxy", "-v", p.HAProxyVersion).Before(CurrentHAProxy)
+}
+
+// LauncherPath returns the path of pgvigil-launcher.
+func LauncherPath() string { return OwnProgram("pgvigil-launcher") }
+
+// OwnProgram returns the path of a program that only pgvigil itself starts. The program is in the
+// directory of this binary, or else where the packages install it.
+func OwnProgram(program string) string {
+	if self, err := os.Executable(); err == nil {
+		beside := filepath.Join(filepath.Dir(self), program)
+		if _, err := os.Stat(beside); err == nil {
+			return beside
+		}
+	}
+	return filepath.Join("/usr/libexec/pgvigil", program)
 }

@@ -19,7 +19,7 @@ import (
 	"strconv"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
 )
 
@@ -38,7 +38,7 @@ type Rules struct {
 
 // RulesFor returns the rules for the host that has this configuration.
 func RulesFor(cfg *config.Config) (Rules, error) {
-	account, err := daemon.FindUser(cfg.Server.User)
+	account, err := account.Find(cfg.Server.User)
 	if err != nil {
 		return Rules{}, err
 	}

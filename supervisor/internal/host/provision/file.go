@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/atomicfile"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
 )
@@ -74,10 +74,10 @@ func (f file) write(ctx context.Context) (detail string, err error) {
 	if err != nil {
 		return "", err
 	}
-	options, owner := atomicfile.Options{Perm: 0o644}, daemon.Account{}
+	options, owner := atomicfile.Options{Perm: 0o644}, account.Account{}
 	if f.owner != "" {
 		options.Perm = 0o600
-		if owner, err = daemon.FindUser(f.owner); err != nil {
+		if owner, err = account.Find(f.owner); err != nil {
 			return "", err
 		}
 	}

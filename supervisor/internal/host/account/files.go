@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package daemon
+package account
 
 import (
 	"errors"
@@ -40,7 +40,7 @@ func (a Account) WithFileRights(f func() error) error {
 // MakeDir uses the rights of root only if the account can replace no link and no directory on the
 // path. Otherwise the account could make root give away the directory of another user.
 func (a Account) MakeDir(dir string) error {
-	err := a.WithFileRights(func() error { return makeDir(dir) })
+	err := a.WithFileRights(func() error { return MakePrivateDir(dir) })
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("directory: %w", err)
 	}
@@ -55,7 +55,7 @@ func (a Account) MakeDir(dir string) error {
 			by,
 		)
 	}
-	if err := makeDir(dir); err != nil {
+	if err := MakePrivateDir(dir); err != nil {
 		return fmt.Errorf("directory: %w", err)
 	}
 	return a.takeOwnership(dir)
@@ -124,4 +124,14 @@ func (a Account) mayReplace(parent, path string) bool {
 	there, missing := os.Lstat(path)
 	own := missing != nil || ownerOf(there) == a.UID
 	return writable && (err != nil || in.Mode()&fs.ModeSticky == 0 || own)
+}
+
+// MakePrivateDir creates a directory that only its owner can access. It also creates missing directories
+// above it. All users can enter these, because the owner of dir may be another user than the one
+// who creates them.
+func MakePrivateDir(dir string) error {
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return err
+	}
+	return os.MkdirAll(dir, 0o700)
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package daemon
+package account
 
 import (
 	"errors"
@@ -16,7 +16,7 @@ func TestUsersDirectories(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Fatal("this needs root")
 	}
-	user, err := FindUser("nobody")
+	user, err := Find("nobody")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package daemon
+// Package account finds the operating system user that PostgreSQL runs as, and lets root act with the
+// rights of that user.
+package account
 
 import (
 	"errors"
@@ -21,7 +23,7 @@ func DropPrivileges(name string, dirs ...string) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
-	a, err := FindUser(name)
+	a, err := Find(name)
 	if err != nil {
 		return err
 	}
@@ -51,8 +53,8 @@ type Account struct {
 	UID, GID int
 }
 
-// FindUser returns a user that PostgreSQL may run as. It refuses root.
-func FindUser(name string) (Account, error) {
+// Find returns a user that PostgreSQL may run as. It refuses root.
+func Find(name string) (Account, error) {
 	u, err := user.Lookup(name)
 	if errors.As(err, new(user.UnknownUserError)) {
 		return Account{}, fmt.Errorf(
