@@ -17,6 +17,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 // adoptionPlan is the output of adopt --plan as JSON or YAML.
@@ -162,7 +163,7 @@ func (a *App) withPlugin(
 	}
 	diags, err := blocks.Use(ctx, cfg, cfg.Plugins()[i], f)
 	if err == nil && diags.HasErrors() {
-		return a.reportUnusableConfig(diags)
+		return failure.Config{Diagnostics: diags}
 	}
 	return err
 }

@@ -9,6 +9,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -18,6 +19,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 // App is the environment in which a command line runs.
@@ -52,6 +54,9 @@ func (a *App) Run(ctx context.Context, args []string) int {
 	err := executeUntilInterrupted(ctx, root, args)
 	if err == nil {
 		return ExitOK
+	}
+	if unusable := new(failure.Config); errors.As(err, unusable) {
+		_ = unusable.Diagnostics.WriteText(a.Err, a.useColour()) // there is no other place for messages
 	}
 	if text := err.Error(); text != "" {
 		fmt.Fprintln(a.Err, "pgvigil: "+makeLinesPrintable(text))

@@ -5,7 +5,6 @@ package cli
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
 )
 
 func (a *App) certificatesCommand() *cobra.Command {
@@ -68,7 +68,7 @@ func (a *App) certificatesRenewCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			written, err := makeCertificates(cfg)
+			written, err := provision.MakeCertificates(cfg)
 			if err == nil && !written {
 				fmt.Fprintln(a.Err, "The certificates are up to date.")
 			}
@@ -120,27 +120,4 @@ func (a *App) loadCertificateConfig() (*config.Config, error) {
 		return nil, usageErrorf("%s has no certificates block, so pgvigil makes no certificates", path)
 	}
 	return cfg, nil
-}
-
-// makeCertificates creates the certificates with the rights of the user who runs the supervisor and
-// PostgreSQL. The result written is true if a file was missing or had to be replaced.
-func makeCertificates(cfg *config.Config) (written bool, err error) {
-	owner, err := account.Find(cfg.Server.User)
-	if os.Geteuid() == 0 && err != nil {
-		return false, codedErrorf(ExitError, "%w", err)
-	}
-	keeper := cfg.CertificateKeeper()
-	if _, missing := os.Stat(keeper.Directory); missing != nil {
-		if err := owner.MakeDir(filepath.Dir(keeper.Directory)); err != nil {
-			return false, codedErrorf(ExitPermission, "%w", err)
-		}
-	}
-	err = owner.WithFileRights(func() (err error) {
-		written, err = keeper.RenewFiles(time.Now())
-		return err
-	})
-	if err != nil {
-		return written, codedErrorf(ExitError, "%w", err)
-	}
-	return written, nil
 }

@@ -5,15 +5,14 @@ package cli
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 )
@@ -64,11 +63,11 @@ func (a *App) memberCertificates(ctx context.Context, cfg *config.Config, signer
 	if err != nil {
 		return nil, err
 	}
-	status, err := client.fetchStatus(ctx)
+	status, err := client.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
-	settings, err := a.connection.tlsConfig(cfg.API.TLS)
+	settings, err := a.connection.tls.Or(cfg.API.TLS).Config()
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +75,7 @@ func (a *App) memberCertificates(ctx context.Context, cfg *config.Config, signer
 	settings.RootCAs, settings.InsecureSkipVerify = signer.Pool(), false
 	var found []*x509.Certificate
 	for _, m := range status.Members {
-		certificate, err := fetchCertificate(ctx, settings, m.API)
+		certificate, err := rest.FetchCertificate(ctx, settings, m.API)
 		if ctx.Err() != nil {
 			return nil, codedErrorf(ExitError, "interrupted")
 		}
@@ -91,26 +90,4 @@ func (a *App) memberCertificates(ctx context.Context, cfg *config.Config, signer
 		return nil, codedErrorf(ExitError, "no member shows a certificate of the cluster's authority")
 	}
 	return found, nil
-}
-
-// fetchCertificate returns the verified certificate of a supervisor.
-func fetchCertificate(ctx context.Context, settings *tls.Config, endpoint string) (*x509.Certificate, error) {
-	u, err := parseEndpoint(endpoint)
-	if err != nil {
-		return nil, errors.New("no address of its REST interface")
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	conn, err := dialer.DialContext(ctx, "tcp", u.Host)
-	if err != nil {
-		return nil, err
-	}
-	settings = settings.Clone()
-	settings.ServerName = u.Hostname()
-	secure := tls.Client(conn, settings)
-	defer secure.Close()
-	if err := secure.HandshakeContext(ctx); err != nil {
-		return nil, err
-	}
-	return secure.ConnectionState().PeerCertificates[0], nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 func (a *App) configCommand() *cobra.Command {
@@ -92,7 +93,7 @@ func (a *App) loadConfig(paths []string) (*config.Config, []string, error) {
 	}
 	cfg, diags := config.Load(paths...)
 	if cfg == nil {
-		return nil, paths, a.reportUnusableConfig(diags)
+		return nil, paths, failure.Config{Diagnostics: diags}
 	}
 	return cfg, paths, nil
 }
@@ -103,16 +104,7 @@ func (a *App) loadHostConfig() (*config.Config, string, error) {
 	path, _ := a.configPath()
 	cfg, diags := (&config.Loader{DCSOnly: true}).Load(path)
 	if cfg == nil {
-		return nil, path, a.reportUnusableConfig(diags)
+		return nil, path, failure.Config{Diagnostics: diags}
 	}
 	return cfg, path, nil
-}
-
-// reportUnusableConfig prints what is wrong with a configuration. It returns the error for the exit
-// code.
-func (a *App) reportUnusableConfig(diags *config.Diagnostics) error {
-	if err := diags.WriteText(a.Err, a.useColour()); err != nil {
-		return err
-	}
-	return silentExit(ExitUsage)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/logging"
 )
 
@@ -35,7 +36,7 @@ block names.`,
 			embedded, found := cfg.DecodeEmbedded()
 			switch {
 			case found.HasErrors():
-				return a.reportUnusableConfig(found)
+				return failure.Config{Diagnostics: found}
 			case embedded == nil:
 				return usageErrorf("the dcs block in %s has no embedded block, so there is no etcd to run", path)
 			case a.ServeDCS == nil:

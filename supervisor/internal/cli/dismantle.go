@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
@@ -51,13 +52,13 @@ end. So first let the clients connect to PostgreSQL directly.`,
 }
 
 func (a *App) dismantle(ctx context.Context, o dismantleOptions) error {
-	client, before, err := a.clientWithStatus(ctx)
+	client, before, err := a.connectWithStatus(ctx)
 	if err != nil {
 		return err
 	}
 	var plan api.Dismantling
 	path := "/v1/cluster?name=" + url.QueryEscape(before.Cluster.Name)
-	if err := client.sendChange(ctx, http.MethodDelete, path+"&dry_run=true", nil, &plan); err != nil {
+	if err := client.Send(ctx, http.MethodDelete, path+"&dry_run=true", nil, &plan); err != nil {
 		return err
 	}
 	if o.dryRun {
@@ -70,7 +71,7 @@ func (a *App) dismantle(ctx context.Context, o dismantleOptions) error {
 	if err := a.confirmDismantling(o, plan); err != nil {
 		return err
 	}
-	if err := client.sendChange(ctx, http.MethodDelete, path, nil, &plan); err != nil {
+	if err := client.Send(ctx, http.MethodDelete, path, nil, &plan); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
@@ -129,11 +130,11 @@ const silenceAtEnd = 15 * time.Second
 
 // awaitDismantled waits until the last supervisor says that it has left, and prints which members
 // have left before.
-func (a *App) awaitDismantled(ctx context.Context, client *client, last *api.Status, began time.Time) error {
+func (a *App) awaitDismantled(ctx context.Context, client *rest.Client, last *api.Status, began time.Time) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for begun, answered := false, began; ; {
-		s, err := client.fetchStatus(ctx)
+		s, err := client.Status(ctx)
 		if err == nil {
 			answered = time.Now()
 		}
@@ -149,7 +150,7 @@ func (a *App) awaitDismantled(ctx context.Context, client *client, last *api.Sta
 		default:
 			begun = begun || s.Cluster.Dismantling != ""
 			for _, m := range last.Members {
-				if findMember(s, m.Name) == nil {
+				if rest.FindMember(s, m.Name) == nil {
 					fmt.Fprintf(a.Err, "%6.2fs  %s has left\n", time.Since(began).Seconds(), makePrintable(m.Name))
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/doctor"
 )
@@ -79,9 +80,9 @@ func (a *App) runDoctor(ctx context.Context) ([]doctor.Finding, error) {
 	if cfg == nil {
 		return doctor.FromDiagnostics(diags), nil
 	}
-	var account error
+	var dropped error
 	if a.DropPrivileges != nil {
-		account = a.DropPrivileges(cfg.Server.User)
+		dropped = a.DropPrivileges(cfg.Server.User)
 	}
 	_, found := cfg.ReadSecrets()
 	diags.Merge(found)
@@ -89,13 +90,13 @@ func (a *App) runDoctor(ctx context.Context) ([]doctor.Finding, error) {
 	d := &doctor.Doctor{
 		Config:       cfg,
 		Diagnostics:  diags,
-		AccountError: account,
-		Status:       func(ctx context.Context) (*api.Status, error) { return a.localStatus(ctx, cfg, path) },
+		AccountError: dropped,
+		Status: func(ctx context.Context) (*api.Status, error) {
+			return rest.HostStatus(ctx, cfg, path, a.connection.tls)
+		},
 	}
 	fmt.Fprintln(a.Err, "Checking this host. This takes some seconds.")
-	r := &renderer{app: a}
-	r.use(cfg, path)
-	return append(d.Run(ctx), r.findMisfits(ctx)...), nil
+	return append(d.Run(ctx), a.productsOf(cfg, path).Misfits(ctx)...), nil
 }
 
 // writeFindings writes the findings, grouped by topic.

@@ -5,7 +5,8 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"net/http"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 // Exit codes. They never change.
@@ -49,30 +50,23 @@ func codedErrorf(code int, format string, args ...any) error {
 	return &codedError{code, fmt.Errorf(format, args...)}
 }
 
-func usageErrorf(format string, args ...any) error { return codedErrorf(ExitUsage, format, args...) }
+func usageErrorf(format string, args ...any) error { return failure.Usage.Errorf(format, args...) }
 
 // silentExit returns an error that has an exit code and no message, because everything has been
 // printed already.
 func silentExit(code int) error { return &codedError{code, errors.New("")} }
 
+var codeOfKind = map[failure.Kind]int{
+	failure.Usage: ExitUsage, failure.Refused: ExitRefused, failure.Permission: ExitPermission,
+	failure.Timeout: ExitTimeout, failure.DCS: ExitDCS,
+}
+
 func codeOf(err error) int {
 	if c := new(codedError); errors.As(err, &c) {
 		return c.code
 	}
-	return ExitError
-}
-
-// codeOfStatus returns the exit code for an HTTP status of the REST interface.
-func codeOfStatus(status int) int {
-	switch status {
-	case http.StatusBadRequest:
-		return ExitUsage
-	case http.StatusUnauthorized, http.StatusForbidden:
-		return ExitPermission
-	case http.StatusConflict, http.StatusPreconditionFailed:
-		return ExitRefused
-	case http.StatusServiceUnavailable:
-		return ExitDCS
+	if kind := failure.Kind(""); errors.As(err, &kind) {
+		return codeOfKind[kind]
 	}
 	return ExitError
 }

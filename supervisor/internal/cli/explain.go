@@ -35,7 +35,7 @@ also when the host of the old primary is gone.`,
 			path += "?epoch=" + url.QueryEscape(args[0])
 		}
 		var e api.Explanation
-		if err := client.get(c.Context(), path, &e); err != nil {
+		if err := client.Get(c.Context(), path, &e); err != nil {
 			return err
 		}
 		if done, err := f.writeStructured(a.Out, e); done {

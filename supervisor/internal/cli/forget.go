@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 func (a *App) forgetCommand() *cobra.Command {
@@ -63,12 +64,12 @@ const silenceTimeout = 20 * time.Second
 
 // forgetMember sends the request. While the request is refused and the supervisor of the member
 // does not answer, it sends the request again.
-func (a *App) forgetMember(ctx context.Context, c *client, name string, q url.Values) (out api.Forgotten, err error) {
+func (a *App) forgetMember(ctx context.Context, c *rest.Client, name string, q url.Values) (out api.Forgotten, err error) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for began, told := time.Now(), false; ; {
-		err = c.sendChange(ctx, http.MethodDelete, "/v1/members?"+q.Encode(), nil, &out)
-		if codeOf(err) != ExitRefused || time.Since(began) > silenceTimeout || !told && c.answers(ctx, name) {
+		err = c.Send(ctx, http.MethodDelete, "/v1/members?"+q.Encode(), nil, &out)
+		if codeOf(err) != ExitRefused || time.Since(began) > silenceTimeout || !told && c.Answers(ctx, name) {
 			return out, err
 		}
 		if !told {
@@ -81,15 +82,4 @@ func (a *App) forgetMember(ctx context.Context, c *client, name string, q url.Va
 		case <-tick.C:
 		}
 	}
-}
-
-// answers reports whether the supervisor of a member answers. It is true if the member does not
-// exist, because there is nothing to wait for.
-func (c *client) answers(ctx context.Context, name string) bool {
-	s, err := c.fetchStatus(ctx)
-	if err != nil || findMember(s, name) == nil {
-		return true
-	}
-	only, err := c.forEndpoint(findMember(s, name).API)
-	return err != nil || !isUnanswered(only.get(ctx, "/v1/status", new(api.Status)))
 }

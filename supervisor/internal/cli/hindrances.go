@@ -9,23 +9,15 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 // hindrancesTimeout limits how long a member may take to name the hindrances of an operation.
 const hindrancesTimeout = 4 * time.Second
 
-// forMember returns a client that asks only one member. If its address is not known, the client
-// stays as it is.
-func (c *client) forMember(s *api.Status, name string) (*client, error) {
-	if m := findMember(s, name); m != nil && m.API != "" {
-		return c.forEndpoint(m.API)
-	}
-	return c, nil
-}
-
 // switchoverHindrances asks the leader what a switchover would interrupt, leave unfinished or leave
 // behind.
-func switchoverHindrances(ctx context.Context, c *client, before *api.Status, from, to string) []api.Hindrance {
+func switchoverHindrances(ctx context.Context, c *rest.Client, before *api.Status, from, to string) []api.Hindrance {
 	ctx, cancel := context.WithTimeout(ctx, hindrancesTimeout)
 	defer cancel()
 	out, err := fetchForecast(ctx, c, before, from, to)
@@ -37,20 +29,20 @@ func switchoverHindrances(ctx context.Context, c *client, before *api.Status, fr
 
 // memberHindrances asks a member what a restart in place of its primary would interrupt or lose, or
 // what a reinit of its standby would destroy.
-func memberHindrances(ctx context.Context, c *client, before *api.Status, member string) ([]api.Hindrance, error) {
+func memberHindrances(ctx context.Context, c *rest.Client, before *api.Status, member string) ([]api.Hindrance, error) {
 	ctx, cancel := context.WithTimeout(ctx, hindrancesTimeout)
 	defer cancel()
-	only, err := c.forMember(before, member)
+	only, err := c.ForMember(before, member)
 	if err != nil || only == c {
 		return nil, errors.Join(err, errors.New("no address of "+member))
 	}
 	var out api.HindranceList
-	err = only.get(ctx, "/v1/hindrances", &out)
+	err = only.Get(ctx, "/v1/hindrances", &out)
 	return out.Hindrances, err
 }
 
 // restartHindrances asks the leader what its stop in a restart would interrupt or lose.
-func restartHindrances(ctx context.Context, c *client, before *api.Status, inPlace bool) []api.Hindrance {
+func restartHindrances(ctx context.Context, c *rest.Client, before *api.Status, inPlace bool) []api.Hindrance {
 	if inPlace {
 		if found, err := memberHindrances(ctx, c, before, before.Cluster.Leader); err == nil {
 			return found

@@ -22,7 +22,7 @@ func (a *App) historyCommand() *cobra.Command {
 			return err
 		}
 		var h api.HistoryList
-		if err := client.get(c.Context(), "/v1/history", &h); err != nil {
+		if err := client.Get(c.Context(), "/v1/history", &h); err != nil {
 			return err
 		}
 		if done, err := f.writeStructured(a.Out, h); done {

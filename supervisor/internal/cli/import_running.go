@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 )
 
@@ -42,15 +43,14 @@ func askPatroni(ctx context.Context, source *patroni.Config) (*patroni.Running, 
 // getter returns the document at a path of the REST interface.
 type getter func(path string) ([]byte, error)
 
-func patroniGetter(ctx context.Context, rest patroni.RESTInterface) (getter, error) {
-	files := connection{caFile: rest.CAFile, certFile: rest.CertFile, keyFile: rest.KeyFile, insecure: rest.Insecure}
-	settings, err := files.tlsConfig(nil)
+func patroniGetter(ctx context.Context, at patroni.RESTInterface) (getter, error) {
+	settings, err := rest.TLSFiles{CA: at.CAFile, Cert: at.CertFile, Key: at.KeyFile, Insecure: at.Insecure}.Config()
 	if err != nil {
 		return nil, err
 	}
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: settings, DisableKeepAlives: true}}
 	return func(path string) ([]byte, error) {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, rest.URL+path, nil)
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, at.URL+path, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -62,7 +62,7 @@ func patroniGetter(ctx context.Context, rest patroni.RESTInterface) (getter, err
 		const longest = 1 << 20
 		text, err := io.ReadAll(io.LimitReader(answer.Body, longest))
 		if err == nil && answer.StatusCode != http.StatusOK {
-			err = fmt.Errorf("running Patroni: %s%s answers %s", rest.URL, path, answer.Status)
+			err = fmt.Errorf("running Patroni: %s%s answers %s", at.URL, path, answer.Status)
 		}
 		return text, err
 	}, nil

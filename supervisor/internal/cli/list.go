@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
@@ -77,7 +78,7 @@ one line with figures, and the exit code is 0 (OK), 1 (WARNING), 2 (CRITICAL) or
 		if *watch {
 			return a.watchCluster(c.Context(), client, f, *interval)
 		}
-		s, err := client.fetchStatus(c.Context())
+		s, err := client.Status(c.Context())
 		if err != nil {
 			return err
 		}
@@ -91,7 +92,7 @@ one line with figures, and the exit code is 0 (OK), 1 (WARNING), 2 (CRITICAL) or
 
 // watchCluster shows the cluster again and again until the context ends. On a terminal, each view
 // replaces the previous one.
-func (a *App) watchCluster(ctx context.Context, client *client, f *format, interval time.Duration) error {
+func (a *App) watchCluster(ctx context.Context, client *rest.Client, f *format, interval time.Duration) error {
 	if interval < 100*time.Millisecond {
 		return usageErrorf("interval %s: must be at least 100ms", interval)
 	}
@@ -111,9 +112,9 @@ func (a *App) watchCluster(ctx context.Context, client *client, f *format, inter
 
 // showOnce shows the cluster. If no supervisor answers, showOnce prints the reason and returns no
 // error, so that watching continues.
-func (a *App) showOnce(ctx context.Context, client *client, f *format) error {
+func (a *App) showOnce(ctx context.Context, client *rest.Client, f *format) error {
 	var page strings.Builder
-	s, err := client.fetchStatus(ctx)
+	s, err := client.Status(ctx)
 	switch {
 	case ctx.Err() != nil:
 		return nil

@@ -55,7 +55,7 @@ func (a *App) checkForNagios(ctx context.Context, warning, critical string) erro
 	if err != nil {
 		return a.tellNagios(nagiosUnknown, err.Error(), "")
 	}
-	s, err := client.fetchStatus(ctx)
+	s, err := client.Status(ctx)
 	switch {
 	case err != nil && codeOf(err) == ExitPermission:
 		return a.tellNagios(nagiosUnknown, err.Error(), "")

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 // pollInterval is the time between two status requests while a command waits for an operation.
@@ -37,13 +38,13 @@ func (a *App) operationFlags(c *cobra.Command, timeout time.Duration) *operation
 	return o
 }
 
-// clientWithStatus returns a client and the current status of the cluster.
-func (a *App) clientWithStatus(ctx context.Context) (*client, *api.Status, error) {
+// connectWithStatus returns a client and the current status of the cluster.
+func (a *App) connectWithStatus(ctx context.Context) (*rest.Client, *api.Status, error) {
 	client, err := a.supervisorClient()
 	if err != nil {
 		return nil, nil, err
 	}
-	s, err := client.fetchStatus(ctx)
+	s, err := client.Status(ctx)
 	return client, s, err
 }
 
@@ -79,7 +80,7 @@ func (a *App) confirm(yes bool, question string, show func() error) error {
 // runOperation requests an operation and waits for its end.
 func (a *App) runOperation(
 	ctx context.Context,
-	client *client,
+	client *rest.Client,
 	o *operationOptions,
 	before *api.Status,
 	method, path string,
@@ -87,7 +88,7 @@ func (a *App) runOperation(
 ) error {
 	start := time.Now()
 	var accepted api.Accepted
-	if err := client.sendChange(ctx, method, path, body, &accepted); err != nil {
+	if err := client.Send(ctx, method, path, body, &accepted); err != nil {
 		return err
 	}
 	op := accepted.Operation
@@ -113,7 +114,7 @@ func (a *App) runOperation(
 // waiter follows an operation until it ends.
 type waiter struct {
 	app       *App
-	client    *client
+	client    *rest.Client
 	format    *format
 	operation *api.Operation
 	before    *api.Status
@@ -150,7 +151,7 @@ func (w *waiter) waitForEnd(ctx context.Context) error {
 // pollOnce asks for the status once and prints what has changed. It reports whether the operation
 // has ended.
 func (w *waiter) pollOnce(ctx context.Context) (bool, error) {
-	s, err := w.client.fetchStatus(ctx)
+	s, err := w.client.Status(ctx)
 	if err != nil {
 		if text := err.Error(); ctx.Err() == nil && text != w.lastError {
 			w.lastError = text
@@ -241,7 +242,7 @@ func describeChanges(before, now *api.Status) []string {
 		}
 	}
 	for _, m := range now.Members {
-		was := findMember(before, m.Name)
+		was := rest.FindMember(before, m.Name)
 		if was == nil || was.State == m.State && was.Job == m.Job {
 			continue
 		}
@@ -252,13 +253,4 @@ func describeChanges(before, now *api.Status) []string {
 		out = append(out, text)
 	}
 	return out
-}
-
-func findMember(s *api.Status, name string) *api.Member {
-	for i := range s.Members {
-		if s.Members[i].Name == name {
-			return &s.Members[i]
-		}
-	}
-	return nil
 }

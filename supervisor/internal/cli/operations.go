@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 func (a *App) operationsCommand() *cobra.Command {
@@ -59,13 +60,13 @@ func describeProgress(op *api.Operation) string {
 	return fmt.Sprintf("%d of %d restarted", done, len(op.Steps))
 }
 
-func (a *App) fetchOperations(ctx context.Context) (*client, *api.OperationList, error) {
+func (a *App) fetchOperations(ctx context.Context) (*rest.Client, *api.OperationList, error) {
 	client, err := a.supervisorClient()
 	if err != nil {
 		return nil, nil, err
 	}
 	var list api.OperationList
-	return client, &list, client.get(ctx, "/v1/operations", &list)
+	return client, &list, client.Get(ctx, "/v1/operations", &list)
 }
 
 // findOperation returns the operation with an ID.
@@ -142,7 +143,7 @@ func (a *App) cancelOperation(ctx context.Context, query string) error {
 		return err
 	}
 	var answer api.Accepted
-	if err := client.sendChange(ctx, http.MethodDelete, "/v1/operation"+query, nil, &answer); err != nil {
+	if err := client.Send(ctx, http.MethodDelete, "/v1/operation"+query, nil, &answer); err != nil {
 		return err
 	}
 	op := answer.Operation

@@ -84,3 +84,6 @@ func wrapOutput(err error) error {
 func (a *App) useColour() bool {
 	return a.OutTerminal && a.Getenv("NO_COLOR") == "" && a.Getenv("TERM") != "dumb"
 }
+
+// say prints a message that may contain text of other programs.
+func (a *App) say(text string) { fmt.Fprintln(a.Err, makeLinesPrintable(text)) }

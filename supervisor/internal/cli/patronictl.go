@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 // The functions in this file help users of patronictl. The table in package patroni says what to
@@ -55,7 +56,7 @@ func wrongOption(err error) string {
 
 // explainArguments returns the error for wrong arguments.
 func explainArguments(c *cobra.Command, args []string, err error) error {
-	if coded := new(codedError); errors.As(err, &coded) {
+	if errors.Is(err, failure.Usage) {
 		return err
 	}
 	if len(args) > 0 && patroni.FindCommand(c.Name()) != nil {

@@ -31,7 +31,7 @@ func (a *App) resumeCommand() *cobra.Command {
 
 func (a *App) pauseOrResume(pause bool, c *cobra.Command) *cobra.Command {
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		client, s, err := a.clientWithStatus(c.Context())
+		client, s, err := a.connectWithStatus(c.Context())
 		if err != nil {
 			return err
 		}
@@ -41,7 +41,7 @@ func (a *App) pauseOrResume(pause bool, c *cobra.Command) *cobra.Command {
 			return wrapOutput(err)
 		}
 		var answer struct{}
-		if err := client.sendChange(c.Context(), http.MethodPatch, "/config", map[string]bool{"pause": pause}, &answer); err != nil {
+		if err := client.Send(c.Context(), http.MethodPatch, "/config", map[string]bool{"pause": pause}, &answer); err != nil {
 			return err
 		}
 		text := map[bool]string{true: "cluster %s is now paused\n", false: "cluster %s is not paused any more\n"}[pause]

@@ -3,17 +3,11 @@
 package cli
 
 import (
-	"context"
 	"fmt"
-	"os"
-	"os/exec"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/portguard"
-	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
 )
 
 func (a *App) portsCommand() *cobra.Command {
@@ -62,56 +56,4 @@ Only root can run this command. It needs Linux 4.18 or later.`,
 		},
 	})
 	return c
-}
-
-const portsUnit = "pgvigil-ports.service"
-
-// protectPorts starts the service that protects the ports, now and at every boot, if asked. If
-// this is not possible, protectPorts says why, and what the administrator can do. If the
-// administrator trusts all accounts, protectPorts stops the service.
-func (r *setupRun) protectPorts(ctx context.Context) {
-	// A protection that runs already must follow the new configuration.
-	if !r.isForUnits() || r.plan.OtherAccounts == "" && systemctl(ctx, "is-enabled", "--quiet", portsUnit) != nil {
-		return
-	}
-	if r.plan.OtherAccounts == setup.Trusted {
-		_ = systemctl(ctx, "disable", "--quiet", "--now", portsUnit) // fails if there is no such unit
-		return
-	}
-	cfg, _ := config.Load(r.plan.Dir)
-	if cfg == nil {
-		return // setup has reported this
-	}
-	rules, err := portguard.RulesFor(cfg)
-	if err == nil {
-		err = systemctl(ctx, "reload-or-restart", portsUnit)
-	}
-	if err == nil {
-		err = systemctl(ctx, "enable", "--quiet", portsUnit)
-	}
-	if err == nil {
-		fmt.Fprintf(r.app.Err, "Ordinary accounts of this host can no longer %s.\n", rules)
-		return
-	}
-	if state, reason := rules.State(); state == portguard.Impossible {
-		err = fmt.Errorf("%s", reason)
-		_ = systemctl(ctx, "reset-failed", portsUnit)
-	}
-	fmt.Fprintf(r.app.Err, "Ordinary accounts of this host can still %s: %s\n"+
-		"The section \"Ordinary accounts\" in docs/hardening.md says what you can do.\n", rules, makeLinesPrintable(err.Error()))
-}
-
-// isForUnits reports whether the units of the package use the new configuration, and setup may
-// start them.
-func (r *setupRun) isForUnits() bool {
-	_, err := os.Stat("/run/systemd/system")
-	return err == nil && os.Geteuid() == 0 && r.plan.Dir == defaultConfig
-}
-
-func systemctl(ctx context.Context, args ...string) error {
-	out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
-	}
-	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
@@ -67,7 +68,7 @@ func (a *App) restartPostgres(ctx context.Context, f restartOptions) error {
 	case len(f.members) > 0 && f.all:
 		return usageErrorf("--all means all members: name no members")
 	}
-	client, before, err := a.clientWithStatus(ctx)
+	client, before, err := a.connectWithStatus(ctx)
 	if err != nil {
 		return err
 	}
@@ -134,7 +135,7 @@ func (f restartOptions) body() map[string]any {
 
 // scheduleRestart requests a restart that begins later. It names what would stand in its way now,
 // but refuses nothing, because this may change.
-func (a *App) scheduleRestart(ctx context.Context, client *client, before *api.Status, f restartOptions) error {
+func (a *App) scheduleRestart(ctx context.Context, client *rest.Client, before *api.Status, f restartOptions) error {
 	body := f.body()
 	at, err := f.schedule.addTo(body)
 	if err != nil {
@@ -172,7 +173,7 @@ const refusedSettings = "PostgreSQL runs without settings that it refuses"
 func (w *waiter) reportSettings(op *api.Operation) string {
 	var refused []string
 	for _, step := range op.Steps {
-		was, m := findMember(w.before, step.Member), findMember(w.last, step.Member)
+		was, m := rest.FindMember(w.before, step.Member), rest.FindMember(w.last, step.Member)
 		switch {
 		case m == nil || was == nil:
 		case strings.HasPrefix(m.Message, refusedSettings) && m.Message != was.Message:
@@ -198,7 +199,7 @@ func (p *restartPlan) members() []string {
 
 func (p *restartPlan) includes(member string) bool { return slices.Contains(p.members(), member) }
 
-func fetchRestartPlan(ctx context.Context, c *client, f restartOptions) (*restartPlan, error) {
+func fetchRestartPlan(ctx context.Context, c *rest.Client, f restartOptions) (*restartPlan, error) {
 	query := url.Values{"member": f.members}
 	for name, set := range map[string]bool{"pending": f.pending, "in_place": f.inPlace, "anyway": f.anyway} {
 		if set {
@@ -206,7 +207,7 @@ func fetchRestartPlan(ctx context.Context, c *client, f restartOptions) (*restar
 		}
 	}
 	var out restartPlan
-	return &out, c.get(ctx, "/v1/restart?"+query.Encode(), &out.RestartPlan)
+	return &out, c.Get(ctx, "/v1/restart?"+query.Encode(), &out.RestartPlan)
 }
 
 // showRestartPlan prints what a restart would do. If the restart is not possible, it returns an

@@ -4,7 +4,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -15,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/pgvigil/pgvigil/plugins/sdk/shared/atomicfile"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/secretfile"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/rotation"
-	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
@@ -51,16 +50,12 @@ take turns by themselves, in the background, also after a reboot.`,
 	c.MarkFlagsMutuallyExclusive("new", "from")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		ctx := c.Context()
-		h, err := a.newRotatingHost()
+		h, cfg, err := a.rotatingHost()
 		if err != nil {
 			return err
 		}
 		if foreground {
-			report := func(text string) { fmt.Fprintln(a.Out, text) }
-			if err := (rotation.Rotation{Member: h.cfg.Cluster.Member, Files: h.files, Host: h, Report: report}).Run(ctx); err != nil {
-				return err
-			}
-			return errors.Join(systemctl(ctx, "disable", "--quiet", h.unit()), os.Remove(h.unitFile()))
+			return h.Run(ctx)
 		}
 		secret := ""
 		if c.Flags().Changed("from") {
@@ -68,21 +63,25 @@ take turns by themselves, in the background, also after a reboot.`,
 				return usageErrorf("--from %s: %w", from, err)
 			}
 		}
-		if begun, err := h.begin(ctx, secret, fresh); !begun {
+		kept, err := h.Begin(ctx, secret, fresh)
+		if err != nil {
 			return err
 		}
-		if err := h.startInBackground(ctx); err != nil {
+		for _, path := range kept {
+			fmt.Fprintf(a.Err, "%s does not follow from the secret, so it stays. A new host needs a copy.\n", path)
+		}
+		if err := h.StartInBackground(ctx); err != nil {
 			return err
 		}
-		if routing := h.cfg.Routing; fresh && (routing == nil || len(routing.Members) > 1) {
+		if routing := cfg.Routing; fresh && (routing == nil || len(routing.Members) > 1) {
 			fmt.Fprintf(a.Out, "Run this on every other host:\n  ssh root@%s cat %s | %s secret rotate --from -\n",
-				h.cfg.Server.Host, phrase.Command(h.files.NewSecret()), h.instance.Command())
+				cfg.Server.Host, phrase.Command(h.Files.NewSecret()), h.Instance.Command())
 		}
 		if wait {
-			return h.awaitEnd(ctx)
+			return a.awaitRotation(ctx, h)
 		}
 		fmt.Fprintf(a.Out, "The hosts take turns as soon as all have the new secret. To see how far they are: %s secret status\n",
-			h.instance.Command())
+			h.Instance.Command())
 		return nil
 	}
 	return c
@@ -105,89 +104,6 @@ func (a *App) readNewSecret(path string) (text string, err error) {
 	return secretfile.Clean(lines[0]), nil
 }
 
-// begin stores the new secret, unless it is there. It returns false if there is nothing to do.
-func (h *rotatingHost) begin(ctx context.Context, secret string, fresh bool) (bool, error) {
-	pending, err := h.files.Pending()
-	if err != nil {
-		return false, err
-	}
-	present, err := h.files.Present()
-	switch {
-	case err != nil:
-		return false, err
-	case pending != "" && (secret == "" || secret == pending):
-		return true, nil
-	case secret == "" && !fresh:
-		return false, usageErrorf("no rotation has begun on this host: give --new on one host, and --from on the others")
-	case len(present) == 1 && secretfile.Clean(present[0]) == secret:
-		return false, usageErrorf("this is the secret that this host uses already: use cluster.secret.new of the host that ran --new")
-	case fresh:
-		secret = setup.GenerateSecret()
-	}
-	if err := h.checkMayBegin(ctx, secret); err != nil {
-		return false, codedErrorf(ExitRefused, "nothing was changed: %w", err)
-	}
-	_ = systemctl(ctx, "stop", h.unit()) // it may wait with a wrong secret
-	kept, err := h.files.Begin(secret)
-	if err != nil {
-		return false, codedErrorf(ExitRefused, "%w", err)
-	}
-	for _, path := range kept {
-		fmt.Fprintf(h.app.Err, "%s does not follow from the secret, so it stays. A new host needs a copy.\n", path)
-	}
-	return true, nil
-}
-
-func (h *rotatingHost) unit() string { return h.instance.Name("pgvigil-rotate") + ".service" }
-
-func (h *rotatingHost) unitFile() string { return "/etc/systemd/system/" + h.unit() }
-
-// rotationUnit outlasts the login session and a reboot. Through env, SELinux does not confine the
-// command as it does a supervisor.
-const rotationUnit = `# Written by pgvigil secret rotate, which removes this file at its end.
-[Unit]
-Description=Rotation of the secret of pgvigil
-After=%s.service
-StartLimitIntervalSec=0
-
-[Service]
-ExecStart=/usr/bin/env %q --config %s secret rotate --foreground
-Restart=on-failure
-RestartSec=5s
-
-[Install]
-WantedBy=multi-user.target
-`
-
-func (h *rotatingHost) startInBackground(ctx context.Context) error {
-	program, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	text := fmt.Sprintf(rotationUnit, h.instance.Unit("pgvigil"), program, h.instance.ConfigDir())
-	if err := atomicfile.Write(h.unitFile(), []byte(text), 0o644); err != nil {
-		return err
-	}
-	return systemctl(ctx, "enable", "--quiet", "--now", h.unit())
-}
-
-func (h *rotatingHost) awaitEnd(ctx context.Context) error {
-	fmt.Fprintf(h.app.Err, "Waiting for all hosts. journalctl -u %s shows the steps. Ctrl-C only ends the waiting.\n", h.unit())
-	for {
-		if pending, err := h.files.Pending(); pending == "" {
-			if err == nil {
-				fmt.Fprintln(h.app.Out, "All members use only the new secret.")
-			}
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return codedErrorf(ExitTimeout, "the rotation goes on")
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
-}
-
 func (a *App) secretStatusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
@@ -195,7 +111,7 @@ func (a *App) secretStatusCommand() *cobra.Command {
 		Long: `Shows a fingerprint of each secret that a supervisor uses. It signs with the
 first one. The exit code is 3 while a rotation has not ended.`,
 		RunE: func(c *cobra.Command, _ []string) error {
-			h, err := a.newRotatingHost()
+			h, _, err := a.rotatingHost()
 			if err != nil {
 				return err
 			}
@@ -203,7 +119,7 @@ first one. The exit code is 3 while a rotation has not ended.`,
 			if err != nil {
 				return err
 			}
-			pending, err := h.files.Pending()
+			pending, err := h.Files.Pending()
 			if err != nil {
 				return err
 			}
@@ -227,15 +143,44 @@ first one. The exit code is 3 while a rotation has not ended.`,
 				return err
 			case pending == "":
 				return codedErrorf(ExitDegraded, "other members have not ended their rotation. If this host has not taken part, "+
-					"run %s secret rotate --from", h.instance.Command())
+					"run %s secret rotate --from", h.Instance.Command())
 			case mismatch != nil:
 				return codedErrorf(ExitDegraded, "%w", mismatch)
-			case systemctl(c.Context(), "is-active", "--quiet", h.unit()) != nil:
+			case provision.Systemctl(c.Context(), "is-active", "--quiet", h.Unit()) != nil:
 				return codedErrorf(ExitDegraded, "the rotation on this host stands still: see journalctl -u %s, and run %s secret rotate",
-					h.unit(), h.instance.Command())
+					h.Unit(), h.Instance.Command())
 			}
 			return codedErrorf(ExitDegraded, "the rotation has not ended. It goes on when every member has the new secret; "+
-				"journalctl -u %s says what this host waits for", h.unit())
+				"journalctl -u %s says what this host waits for", h.Unit())
 		},
+	}
+}
+
+func (a *App) rotatingHost() (*rotation.LocalHost, *config.Config, error) {
+	if os.Geteuid() != 0 {
+		return nil, nil, codedErrorf(ExitPermission, "this command reads the secret and restarts units: run it as root")
+	}
+	cfg, path, err := a.loadHostConfig()
+	if err != nil {
+		return nil, nil, err
+	}
+	h, err := rotation.NewLocalHost(cfg, path, a.productsOf(cfg, path), a.connection.tls, a.Out)
+	return h, cfg, err
+}
+
+func (a *App) awaitRotation(ctx context.Context, h *rotation.LocalHost) error {
+	fmt.Fprintf(a.Err, "Waiting for all hosts. journalctl -u %s shows the steps. Ctrl-C only ends the waiting.\n", h.Unit())
+	for {
+		if pending, err := h.Files.Pending(); pending == "" {
+			if err == nil {
+				fmt.Fprintln(a.Out, "All members use only the new secret.")
+			}
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return codedErrorf(ExitTimeout, "the rotation goes on")
+		case <-time.After(200 * time.Millisecond):
+		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 func (a *App) settingsCommand() *cobra.Command {
@@ -49,13 +50,13 @@ for the whole cluster. A value in postgres.default_parameters does not.`,
 	return c
 }
 
-func (a *App) fetchSettings(ctx context.Context) (*client, *api.Settings, error) {
+func (a *App) fetchSettings(ctx context.Context) (*rest.Client, *api.Settings, error) {
 	client, err := a.supervisorClient()
 	if err != nil {
 		return nil, nil, err
 	}
 	var s api.Settings
-	err = client.get(ctx, "/v1/settings", &s)
+	err = client.Get(ctx, "/v1/settings", &s)
 	return client, &s, err
 }
 
@@ -219,9 +220,9 @@ func parseSetting(arg string) (name string, value *string, err error) {
 
 // changeSettings requests a change, waits until the members use it, and shows the difference. The
 // argument before contains the settings that the change is based on.
-func (a *App) changeSettings(ctx context.Context, client *client, before *api.Settings, change settingsChange) error {
+func (a *App) changeSettings(ctx context.Context, client *rest.Client, before *api.Settings, change settingsChange) error {
 	var answer api.SettingsChanged
-	if err := client.sendChange(ctx, http.MethodPatch, "/v1/settings?wait=false", change, &answer); err != nil {
+	if err := client.Send(ctx, http.MethodPatch, "/v1/settings?wait=false", change, &answer); err != nil {
 		return err
 	}
 	if change.format.value != "text" {
@@ -253,7 +254,7 @@ func (a *App) changeSettings(ctx context.Context, client *client, before *api.Se
 
 // writeSettingsChange waits until the members use a change, and writes the new revision as JSON or
 // YAML.
-func (a *App) writeSettingsChange(ctx context.Context, client *client, answer api.SettingsChanged, change settingsChange) error {
+func (a *App) writeSettingsChange(ctx context.Context, client *rest.Client, answer api.SettingsChanged, change settingsChange) error {
 	if answer.Revision.State == "pending" && !change.DryRun {
 		if _, err := awaitSettings(ctx, client, answer.Revision); err != nil {
 			return err
@@ -273,7 +274,7 @@ const (
 )
 
 // awaitSettings waits until all members use a revision. It returns an error if they refuse it.
-func awaitSettings(ctx context.Context, client *client, r api.SettingsRevision) (*api.Settings, error) {
+func awaitSettings(ctx context.Context, client *rest.Client, r api.SettingsRevision) (*api.Settings, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	tick := time.NewTicker(pollInterval)
@@ -281,7 +282,7 @@ func awaitSettings(ctx context.Context, client *client, r api.SettingsRevision) 
 	var checked time.Time
 	for {
 		var s api.Settings
-		if err := client.get(ctx, "/v1/settings", &s); err != nil && ctx.Err() == nil {
+		if err := client.Get(ctx, "/v1/settings", &s); err != nil && ctx.Err() == nil {
 			return nil, err
 		}
 		for _, x := range s.Revisions {
@@ -446,7 +447,7 @@ parameters. The command shows the difference, and asks for confirmation.`,
 // somebody else has changed them in the meantime.
 func (a *App) replaceSettings(
 	ctx context.Context,
-	client *client,
+	client *rest.Client,
 	s *api.Settings,
 	parameters map[string]string,
 	change settingsChange,

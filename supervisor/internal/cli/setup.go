@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
-	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
@@ -89,11 +89,11 @@ func (r *setupRun) run(ctx context.Context, answers map[string]string) error {
 	if r.isInteractive() {
 		r.interview.In = r.app.In
 	}
-	if r.plan.Apply && r.hasConfig() {
+	if r.plan.Apply && r.plan.HasConfig() {
 		if len(answers) == 0 {
 			return r.applyPresent(ctx)
 		}
-		r.keepPresentPaths()
+		r.interview.KeepPresentPaths()
 	}
 	host, err := setup.InspectHost(ctx, r.app.platform())
 	if err != nil {
@@ -138,7 +138,7 @@ func (r *setupRun) prepareTarget(answers map[string]string) (err error) {
 	case !r.isInteractive() && !r.yes:
 		return errNoTerminal
 	}
-	if r.hasConfig() && !r.force {
+	if r.plan.HasConfig() && !r.force {
 		return codedErrorf(
 			ExitRefused,
 			"%s exists already, so setup changed nothing: --force replaces the file and keeps a backup, "+
@@ -150,11 +150,6 @@ func (r *setupRun) prepareTarget(answers map[string]string) (err error) {
 }
 
 var errNoTerminal = usageErrorf("setup cannot ask questions, because there is no terminal: add --yes, or first look at the result with --dry-run")
-
-func (r *setupRun) hasConfig() bool {
-	_, err := os.Lstat(r.plan.File(setup.ConfigFile))
-	return err == nil
-}
 
 // checkWritable returns an error if files cannot be created in a directory. The directory may not
 // exist yet.
@@ -221,30 +216,16 @@ func (r *setupRun) writeFiles(ctx context.Context) (err error) {
 	if err != nil {
 		return codedErrorf(ExitError, "nothing was written: %w", err)
 	}
-	if err := r.makeCertificates(); err != nil {
+	if err := provision.MakeCertificatesIn(r.plan.Dir); err != nil {
 		return err
 	}
-	r.protectPorts(ctx)
-	r.limitAccounts(ctx)
+	provision.RestrictAccounts(ctx, &r.plan, r.app.say)
 	return r.reportFiles(files)
-}
-
-// makeCertificates creates the certificates that the configuration names.
-func (r *setupRun) makeCertificates() error {
-	cfg, diags := config.Load(r.plan.Dir)
-	if cfg == nil {
-		return r.app.reportUnusableConfig(diags)
-	}
-	if cfg.Certificates == nil {
-		return nil
-	}
-	_, err := makeCertificates(cfg)
-	return err
 }
 
 // checkPlan validates the new configuration together with the existing files in conf.d.
 func (r *setupRun) checkPlan(ctx context.Context, stage *setup.Stage) error {
-	diags := blocks.Validate(ctx, !r.noPlugins, append([]string{stage.ConfigPath()}, r.moreFiles()...)...)
+	diags := blocks.Validate(ctx, !r.noPlugins, append([]string{stage.ConfigPath()}, r.plan.MoreFiles()...)...)
 	var text strings.Builder
 	if err := diags.WriteText(&text, r.app.useColour()); err != nil {
 		return err
@@ -252,14 +233,6 @@ func (r *setupRun) checkPlan(ctx context.Context, stage *setup.Stage) error {
 	fmt.Fprint(r.app.Err, stage.WithFinalPaths(text.String()))
 	if diags.HasErrors() {
 		return usageErrorf("the new configuration has errors, so nothing was written")
-	}
-	return nil
-}
-
-// moreFiles returns the directory conf.d if it has files.
-func (r *setupRun) moreFiles() []string {
-	if more, _ := filepath.Glob(r.plan.File("conf.d/*.hcl")); len(more) > 0 {
-		return []string{r.plan.File("conf.d")}
 	}
 	return nil
 }

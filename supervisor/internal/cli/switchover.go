@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 func (a *App) switchoverCommand() *cobra.Command {
@@ -61,7 +62,7 @@ type switchoverOptions struct {
 }
 
 func (a *App) switchOver(ctx context.Context, f switchoverOptions) error {
-	client, before, err := a.clientWithStatus(ctx)
+	client, before, err := a.connectWithStatus(ctx)
 	if err != nil {
 		return err
 	}
@@ -131,7 +132,7 @@ with the data that it has. pgvigil history shows that this flag was used.`,
 		if *candidate == "" {
 			return usageErrorf("a failover needs --candidate MEMBER")
 		}
-		client, before, err := a.clientWithStatus(c.Context())
+		client, before, err := a.connectWithStatus(c.Context())
 		if err != nil {
 			return err
 		}
@@ -168,7 +169,7 @@ with the data that it has. pgvigil history shows that this flag was used.`,
 
 // acceptLoss returns the question before a failover that may lose acknowledged commits.
 func acceptLoss(s *api.Status, candidate string) string {
-	m := findMember(s, candidate)
+	m := rest.FindMember(s, candidate)
 	text := fmt.Sprintf(
 		"%s has the WAL up to %s in epoch %d. ALL LATER COMMITS WILL BE LOST PERMANENTLY, EVEN IF THEY WERE "+
 			"ACKNOWLEDGED TO CLIENTS.",
@@ -196,7 +197,7 @@ leader.`,
 	from := c.Flags().String("from", "", "the member to copy: the leader, or a standby that streams")
 	o := a.operationFlags(c, 24*time.Hour)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		client, before, err := a.clientWithStatus(c.Context())
+		client, before, err := a.connectWithStatus(c.Context())
 		if err != nil {
 			return err
 		}
@@ -223,7 +224,7 @@ leader.`,
 }
 
 // warnBeforeReinit prints the replication slots that a reinit of a member destroys.
-func (a *App) warnBeforeReinit(ctx context.Context, c *client, before *api.Status, member string) {
+func (a *App) warnBeforeReinit(ctx context.Context, c *rest.Client, before *api.Status, member string) {
 	if member == before.Cluster.Leader {
 		return // the supervisor refuses the reinit
 	}
@@ -271,7 +272,7 @@ func (a *App) completeMembers(c *cobra.Command, flags ...string) {
 }
 
 func (a *App) memberNames(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	_, s, err := a.clientWithStatus(c.Context())
+	_, s, err := a.connectWithStatus(c.Context())
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}

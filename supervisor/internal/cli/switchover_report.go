@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 // clientsDuringStage says what clients notice in each stage of a handover.
@@ -57,7 +58,7 @@ func formatMilliseconds(seconds float64) string { return fmt.Sprintf("%.0f ms", 
 
 // showForecast prints what a switchover would do. If the switchover is not possible, it returns an
 // error.
-func (a *App) showForecast(ctx context.Context, c *client, before *api.Status, from, to string, f *format) error {
+func (a *App) showForecast(ctx context.Context, c *rest.Client, before *api.Status, from, to string, f *format) error {
 	out, err := fetchForecast(ctx, c, before, from, to)
 	if err != nil {
 		return err
@@ -73,14 +74,14 @@ func (a *App) showForecast(ctx context.Context, c *client, before *api.Status, f
 }
 
 // fetchForecast asks the leader what a switchover would do.
-func fetchForecast(ctx context.Context, c *client, before *api.Status, from, to string) (*api.Forecast, error) {
-	c, err := c.forMember(before, before.Cluster.Leader)
+func fetchForecast(ctx context.Context, c *rest.Client, before *api.Status, from, to string) (*api.Forecast, error) {
+	c, err := c.ForMember(before, before.Cluster.Leader)
 	if err != nil {
 		return nil, err
 	}
 	var out api.Forecast
 	query := url.Values{"leader": {from}, "candidate": {to}}
-	return &out, c.get(ctx, "/v1/switchover?"+query.Encode(), &out)
+	return &out, c.Get(ctx, "/v1/switchover?"+query.Encode(), &out)
 }
 
 func describeForecast(f *api.Forecast) []string {

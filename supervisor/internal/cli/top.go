@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli/terminal"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cli/top"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
@@ -36,11 +37,11 @@ The view changes nothing in the cluster.`,
 			if !a.InTerminal || !a.OutTerminal {
 				return usageErrorf("pgvigil top needs a terminal. Without a terminal, run pgvigil list -w")
 			}
-			w, err := a.newMembersWatcher()
+			client, err := a.watchingClient()
 			if err != nil {
 				return err
 			}
-			view := &top.View{Source: &topSource{watcher: w}, In: a.In, Out: a.Out, Environ: a.Environ}
+			view := &top.View{Source: &topSource{watcher: rest.NewWatcher(client)}, In: a.In, Out: a.Out, Environ: a.Environ}
 			return view.Run(c.Context())
 		},
 	}
@@ -49,9 +50,9 @@ The view changes nothing in the cluster.`,
 // topSource asks the supervisors for package top.
 type topSource struct {
 	mu      sync.Mutex // a client serves one request at a time
-	watcher *membersWatcher
+	watcher *rest.Watcher
 	// clients contains the clients of all members, by their names.
-	clients map[string]*client
+	clients map[string]*rest.Client
 	// epoch is the epoch whose leader accepts writes since a time.
 	epoch cluster.Epoch
 	since time.Time
@@ -61,14 +62,14 @@ type topSource struct {
 func (t *topSource) Look(ctx context.Context) (top.Snapshot, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	first, clients, err := t.watcher.findMembers(ctx)
+	first, clients, err := t.watcher.FindMembers(ctx)
 	if err != nil {
 		return top.Snapshot{}, err
 	}
 	t.clients = clients
 	others := maps.Clone(clients)
 	delete(others, first.Self.Name)
-	answers := askAll[api.Status](ctx, others, "/v1/status")
+	answers := rest.AskAll[api.Status](ctx, others, "/v1/status")
 	answers[first.Self.Name] = first
 	s := newestStatus(answers)
 	snap := top.Snapshot{
@@ -92,15 +93,15 @@ func (t *topSource) Look(ctx context.Context) (top.Snapshot, error) {
 	for _, text := range openProblems(s, answers) {
 		snap.Problems = append(snap.Problems, makePrintable(text))
 	}
-	for _, e := range mergeEvents(askAll[api.EventList](ctx, t.clientsOf(answers), "/v1/events")) {
+	for _, e := range rest.MergeEvents(rest.AskAll[api.EventList](ctx, t.clientsOf(answers), "/v1/events")) {
 		snap.Events = append(snap.Events, top.Event{At: e.At, Text: makePrintable(e.Text)})
 	}
 	return snap, nil
 }
 
 // clientsOf returns the clients of the members that have just answered.
-func (t *topSource) clientsOf(answers map[string]*api.Status) map[string]*client {
-	out := map[string]*client{}
+func (t *topSource) clientsOf(answers map[string]*api.Status) map[string]*rest.Client {
+	out := map[string]*rest.Client{}
 	for name := range answers {
 		out[name] = t.clients[name]
 	}
@@ -136,7 +137,7 @@ func (t *topSource) leaderSince(ctx context.Context, s *api.Status) time.Time {
 	}
 	t.since = time.Time{}
 	var h api.HistoryList
-	if err := t.watcher.client.get(ctx, "/v1/history", &h); err != nil || len(h.History) == 0 {
+	if err := t.watcher.Get(ctx, "/v1/history", &h); err != nil || len(h.History) == 0 {
 		return t.since
 	}
 	last := h.History[len(h.History)-1]
@@ -227,7 +228,7 @@ func (t *topSource) Describe(ctx context.Context, member string) (string, error)
 		return "", fmt.Errorf("the supervisor of %s cannot be asked", member)
 	}
 	var why api.Why
-	if err := c.get(ctx, "/v1/why", &why); err != nil {
+	if err := c.Get(ctx, "/v1/why", &why); err != nil {
 		return "", err
 	}
 	text := describeDecision(why) + "\nBefore:\n"
@@ -246,6 +247,6 @@ func (t *topSource) Explain(ctx context.Context) (string, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var e api.Explanation
-	err := t.watcher.client.get(ctx, "/v1/explain", &e)
+	err := t.watcher.Get(ctx, "/v1/explain", &e)
 	return makeLinesPrintable(e.String()), err
 }

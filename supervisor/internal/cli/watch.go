@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/events"
 )
@@ -55,15 +56,15 @@ of them are lost, and prints each event once.`,
 // watchEvents prints the events from an epoch on, until the context ends. With epoch 0, it begins
 // with the current epoch. An event of a member that was cut off is printed when the member is back.
 func (a *App) watchEvents(ctx context.Context, f *format, since cluster.Epoch) error {
-	w, err := a.newMembersWatcher()
+	client, err := a.watchingClient()
 	if err != nil {
 		return err
 	}
 	tick := time.NewTicker(eventsInterval)
 	defer tick.Stop()
-	printed, failed := map[events.ID]bool{}, false
+	w, printed, failed := rest.NewWatcher(client), map[events.ID]bool{}, false
 	for {
-		s, clients, err := w.findMembers(ctx)
+		s, clients, err := w.FindMembers(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -71,7 +72,7 @@ func (a *App) watchEvents(ctx context.Context, f *format, since cluster.Epoch) e
 			fmt.Fprintln(a.Err, "pgvigil: "+makeLinesPrintable(err.Error())+"\npgvigil goes on trying.")
 		case err == nil:
 			since = cmp.Or(since, s.Cluster.Epoch)
-			for _, e := range mergeEvents(askAll[api.EventList](ctx, clients, "/v1/events")) {
+			for _, e := range rest.MergeEvents(rest.AskAll[api.EventList](ctx, clients, "/v1/events")) {
 				if e.Epoch >= since && !printed[e.ID()] {
 					printed[e.ID()] = true
 					if err := a.printEvent(f, e); err != nil {

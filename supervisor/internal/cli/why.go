@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 func (a *App) whyCommand() *cobra.Command {
@@ -37,7 +38,7 @@ A table shows the latest decisions. pgvigil rules prints all rules.`,
 			}
 		}
 		var w api.Why
-		if err := client.get(c.Context(), "/v1/why", &w); err != nil {
+		if err := client.Get(c.Context(), "/v1/why", &w); err != nil {
 			return err
 		}
 		w.Recent = w.Recent[max(0, len(w.Recent)-max(*count, 0)):]
@@ -51,15 +52,15 @@ A table shows the latest decisions. pgvigil rules prints all rules.`,
 }
 
 // clientOfMember returns a client for one member, because only the member itself knows its reasons.
-func (a *App) clientOfMember(c *cobra.Command, client *client, name string) (*client, error) {
-	s, err := client.fetchStatus(c.Context())
+func (a *App) clientOfMember(c *cobra.Command, client *rest.Client, name string) (*rest.Client, error) {
+	s, err := client.Status(c.Context())
 	if err != nil {
 		return nil, err
 	}
 	if err := requireMember(s, name); err != nil {
 		return nil, err
 	}
-	return client.forEndpoint(findMember(s, name).API)
+	return client.ForEndpoint(rest.FindMember(s, name).API)
 }
 
 func (a *App) writeWhy(w io.Writer, why api.Why) error {

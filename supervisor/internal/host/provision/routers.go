@@ -65,7 +65,7 @@ func (p *Plan) addEndOfKeepalived(ctx context.Context, s Site) {
 	k := render.Keepalived{Cluster: render.Cluster{Instance: s.Instance}}
 	text, _ := os.ReadFile(k.Path())
 	unit, isOurs := s.Instance.Name("keepalived"), strings.Contains(firstLine(string(text)), fmt.Sprintf("for the cluster %q", s.Config.Cluster.Name))
-	if s.Config.Routing != nil && isOurs && (IsRunning(ctx, unit) || succeeds(ctx, "systemctl", "is-enabled", "--quiet", unit)) {
+	if s.Config.Routing != nil && isOurs && (IsRunning(ctx, unit) || isEnabled(ctx, unit)) {
 		p.AddCommand("stop and disable "+unit+", because this host must not have the virtual address",
 			"systemctl", "disable", "--quiet", "--now", unit)
 	}

@@ -49,11 +49,6 @@ func (s Site) DCSUnit() string { return s.Instance.Unit("pgvigil-dcs") }
 // TickleUnit returns the unit that ends the old connections of the virtual address.
 func (s Site) TickleUnit() string { return s.Instance.Unit("pgvigil-tickle") }
 
-// AddConfiguration appends the step that writes pgvigil's own files.
-func (p *Plan) AddConfiguration(s Site, what string, write func(context.Context) (string, error)) {
-	p.addChange(what, s.SupervisorUnit(), restart, write)
-}
-
 // AddReloadIfEdited appends a reload of the supervisor if its files are newer than its start and than
 // the last reload by setup.
 func (p *Plan) AddReloadIfEdited(ctx context.Context, s Site) {
@@ -65,7 +60,7 @@ func (p *Plan) AddReloadIfEdited(ctx context.Context, s Site) {
 		return
 	}
 	p.Add("reload "+unit, func(ctx context.Context) (string, error) {
-		if _, err := run(ctx, "systemctl", "reload", unit); err != nil {
+		if err := Systemctl(ctx, "reload", unit); err != nil {
 			return "", err
 		}
 		return "", errors.Join(os.MkdirAll(markDir, 0o700), os.WriteFile(stamp, []byte("\n"), 0o600))

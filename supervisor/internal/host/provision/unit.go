@@ -89,7 +89,7 @@ func IsRunning(ctx context.Context, unit string) bool {
 }
 
 func (p *Plan) addService(ctx context.Context, s service) {
-	if !succeeds(ctx, "systemctl", "is-enabled", "--quiet", s.unit) {
+	if !isEnabled(ctx, s.unit) {
 		p.AddCommand("enable "+s.unit, "systemctl", "enable", "--quiet", s.unit)
 	}
 	if IsRunning(ctx, s.unit) {
@@ -116,7 +116,7 @@ func (p *Plan) addRefresh(s service, need refresh) {
 
 // systemctl starts, reloads or restarts the unit. An error contains the end of the unit's log.
 func (s service) systemctl(ctx context.Context, verb string) error {
-	_, _ = run(ctx, "systemctl", "reset-failed", s.unit) // earlier failures must not count against the limit of starts
+	_ = Systemctl(ctx, "reset-failed", s.unit) // earlier failures must not count against the limit of starts
 	command := []string{"systemctl", verb, s.unit}
 	if s.queued {
 		command = append(command, "--no-block")
@@ -161,10 +161,10 @@ func RestartSupervisor(ctx context.Context, unit string) error {
 		return pid
 	}
 	old := mainPID()
-	if _, err := run(ctx, "systemctl", "kill", "--signal=SIGUSR1", "--kill-who=main", unit); err != nil {
+	if err := Systemctl(ctx, "kill", "--signal=SIGUSR1", "--kill-who=main", unit); err != nil {
 		return err
 	}
-	for mainPID() == old || !succeeds(ctx, "systemctl", "is-active", "--quiet", unit) {
+	for mainPID() == old || Systemctl(ctx, "is-active", "--quiet", unit) != nil {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("no new supervisor runs (see journalctl -u %s): %w", unit, ctx.Err())
@@ -173,3 +173,16 @@ func RestartSupervisor(ctx context.Context, unit string) error {
 	}
 	return clearMarks(unit)
 }
+
+// Systemctl runs systemctl. An error contains its output.
+func Systemctl(ctx context.Context, args ...string) error {
+	_, err := run(ctx, append([]string{"systemctl"}, args...)...)
+	return err
+}
+
+func isEnabled(ctx context.Context, unit string) bool {
+	return Systemctl(ctx, "is-enabled", "--quiet", unit) == nil
+}
+
+// HasSystemd reports whether systemd runs on this host.
+func HasSystemd() bool { return exists("/run/systemd/system") }

@@ -10,9 +10,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
+	"syscall"
 	"time"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/secrets"
 )
 
@@ -89,6 +92,18 @@ func (a *Archive) Write(w io.Writer, directory string, at time.Time) error {
 	}
 	if err := errors.Join(files.Close(), packed.Close()); err != nil {
 		return fmt.Errorf("archive: %w", err)
+	}
+	return nil
+}
+
+// WriteFile writes the archive to a new file, which only its owner can read.
+func (a *Archive) WriteFile(path, name string, at time.Time) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL|syscall.O_NOFOLLOW, 0o600)
+	if err != nil {
+		return failure.Usage.Errorf("the archive cannot be written: %w (-o names another file)", err)
+	}
+	if err := errors.Join(a.Write(f, name, at), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
 	}
 	return nil
 }

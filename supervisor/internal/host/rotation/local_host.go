@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package cli
+package rotation
 
 import (
 	"context"
@@ -11,52 +11,47 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	"github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/products"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
-	"github.com/pgvigil/pgvigil/supervisor/internal/host/rotation"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
-// rotatingHost implements rotation.Host for a host that runs the units of the package.
-type rotatingHost struct {
-	app      *App
+// LocalHost implements Host for a host that runs the units of the package.
+type LocalHost struct {
+	Files    Files
+	Instance platform.Instance
+	// Out gets a line for each step.
+	Out io.Writer
+
 	cfg      *config.Config
-	instance platform.Instance
-	files    rotation.Files
+	products *products.Host
+	tls      client.TLSFiles
 }
 
-func (a *App) newRotatingHost() (*rotatingHost, error) {
-	if os.Geteuid() != 0 {
-		return nil, codedErrorf(ExitPermission, "this command reads the secret and restarts units: run it as root")
-	}
-	cfg, path, err := a.loadHostConfig()
-	if err != nil {
-		return nil, err
-	}
+// NewLocalHost returns the host of a configuration that was read from path.
+func NewLocalHost(cfg *config.Config, path string, around *products.Host, tls client.TLSFiles, out io.Writer) (*LocalHost, error) {
 	instance, forUnits := platform.InstanceOf(filepath.Clean(path))
 	if !forUnits || cfg.Certificates == nil || cfg.API.TLS == nil || cfg.Heartbeats.SecretFile != cfg.Certificates.SecretFile {
-		return nil, usageErrorf("this command is for clusters as pgvigil setup creates them: in %s, with one secret for certificates "+
+		return nil, failure.Usage.Errorf("this command is for clusters as pgvigil setup creates them: in %s, with one secret for certificates "+
 			"and heartbeats. For others, see \"Rotating by hand\" in docs/tls.md", platform.ConfigDir)
 	}
 	owner, err := account.Find(cfg.Server.User)
-	files := rotation.Files{Cluster: cfg.Cluster.Name, Secret: cfg.Certificates.SecretFile, UID: owner.UID, GID: owner.GID}
-	return &rotatingHost{a, cfg, instance, files}, err
-}
-
-func (h *rotatingHost) site(ctx context.Context) (provision.Site, error) {
-	return h.app.describeSite(ctx, h.cfg, h.instance.ConfigDir())
+	files := Files{Cluster: cfg.Cluster.Name, Secret: cfg.Certificates.SecretFile, UID: owner.UID, GID: owner.GID}
+	return &LocalHost{files, instance, out, cfg, around, tls}, err
 }
 
 // checkMayBegin returns an error if a rotation could not come to its end.
-func (h *rotatingHost) checkMayBegin(ctx context.Context, secret string) error {
-	site, err := h.site(ctx)
+func (h *LocalHost) checkMayBegin(ctx context.Context, secret string) error {
+	site, err := h.products.Site(ctx)
 	if err != nil {
 		return err
 	}
@@ -77,21 +72,21 @@ func (h *rotatingHost) checkMayBegin(ctx context.Context, secret string) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if next := all[name].Next; name != h.cfg.Cluster.Member && next != "" && next != api.Fingerprint([]byte(secret)) {
-			return fmt.Errorf("%s has begun a rotation with another secret: take its %s with --from", name, h.files.NewSecret())
+			return fmt.Errorf("%s has begun a rotation with another secret: take its %s with --from", name, h.Files.NewSecret())
 		}
 	}
-	_, err = rotation.Phases(all, secret)
+	_, err = Phases(all, secret)
 	return err
 }
 
 // checkEtcdTakesPart returns an error if a server of etcd has the cluster's certificates, but no host
 // would replace them. All members would lose the DCS.
-func (h *rotatingHost) checkEtcdTakesPart(ctx context.Context, site provision.Site) error {
-	etcd, _ := etcdOf(h.cfg)
+func (h *LocalHost) checkEtcdTakesPart(ctx context.Context, site provision.Site) error {
+	etcd, _ := provision.EtcdOf(h.cfg)
 	if dir := h.cfg.Certificates.Directory; filepath.Dir(etcd.TLS.CertFile) != dir && filepath.Dir(etcd.TLS.CAFile) != dir {
 		return nil
 	}
-	s, err := h.app.localStatus(ctx, h.cfg, h.instance.ConfigDir())
+	s, err := client.HostStatus(ctx, h.cfg, h.Instance.ConfigDir(), h.tls)
 	if err != nil {
 		return err
 	}
@@ -107,17 +102,17 @@ func (h *rotatingHost) checkEtcdTakesPart(ctx context.Context, site provision.Si
 }
 
 // get reads a JSON document. It reads the certificates anew, because they change.
-func (h *rotatingHost) get(ctx context.Context, address string, into any) error {
-	settings, err := h.app.connection.tlsConfig(h.cfg.API.TLS)
+func (h *LocalHost) get(ctx context.Context, address string, into any) error {
+	settings, err := h.tls.Or(h.cfg.API.TLS).Config()
 	if err != nil {
 		return err
 	}
-	client := http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{TLSClientConfig: settings, DisableKeepAlives: true}}
+	direct := http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{TLSClientConfig: settings, DisableKeepAlives: true}}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return err
 	}
-	answer, err := client.Do(request)
+	answer, err := direct.Do(request)
 	if err != nil {
 		return err
 	}
@@ -131,12 +126,12 @@ func (h *rotatingHost) get(ctx context.Context, address string, into any) error 
 	return errors.New(answer.Status)
 }
 
-// Secrets implements rotation.Host.
-func (h *rotatingHost) Secrets(ctx context.Context) (map[string]api.Secrets, error) {
-	if cfg, _ := config.Load(h.instance.ConfigDir()); cfg != nil { // the operator may have removed a lost member
+// Secrets implements Host.
+func (h *LocalHost) Secrets(ctx context.Context) (map[string]api.Secrets, error) {
+	if cfg, _ := config.Load(h.Instance.ConfigDir()); cfg != nil { // the operator may have removed a lost member
 		h.cfg.Routing = cfg.Routing
 	}
-	s, err := h.app.localStatus(ctx, h.cfg, h.instance.ConfigDir())
+	s, err := client.HostStatus(ctx, h.cfg, h.Instance.ConfigDir(), h.tls)
 	if err != nil {
 		return nil, err
 	}
@@ -161,9 +156,9 @@ func (h *rotatingHost) Secrets(ctx context.Context) (map[string]api.Secrets, err
 	return all, nil
 }
 
-// CheckDCS implements rotation.Host.
-func (h *rotatingHost) CheckDCS(ctx context.Context) error {
-	site, err := h.site(ctx)
+// CheckDCS implements Host.
+func (h *LocalHost) CheckDCS(ctx context.Context) error {
+	site, err := h.products.Site(ctx)
 	if err != nil {
 		return err
 	}
@@ -176,21 +171,21 @@ func (h *rotatingHost) CheckDCS(ctx context.Context) error {
 	return nil
 }
 
-// RefreshProducts implements rotation.Host.
-func (h *rotatingHost) RefreshProducts(ctx context.Context) error {
-	if _, err := makeCertificates(h.cfg); err != nil {
+// RefreshProducts implements Host.
+func (h *LocalHost) RefreshProducts(ctx context.Context) error {
+	if _, err := provision.MakeCertificates(h.cfg); err != nil {
 		return err
 	}
 	return h.refresh(ctx, (*provision.Plan).AddCredentials)
 }
 
-// RefreshPasswords implements rotation.Host.
-func (h *rotatingHost) RefreshPasswords(ctx context.Context) error {
+// RefreshPasswords implements Host.
+func (h *LocalHost) RefreshPasswords(ctx context.Context) error {
 	return h.refresh(ctx, (*provision.Plan).AddPasswords)
 }
 
-func (h *rotatingHost) refresh(ctx context.Context, add func(*provision.Plan, context.Context, provision.Site)) error {
-	site, err := h.site(ctx)
+func (h *LocalHost) refresh(ctx context.Context, add func(*provision.Plan, context.Context, provision.Site)) error {
+	site, err := h.products.Site(ctx)
 	if err != nil {
 		return err
 	}
@@ -198,10 +193,10 @@ func (h *rotatingHost) refresh(ctx context.Context, add func(*provision.Plan, co
 	if add(&plan, ctx, site); plan.Err() != nil {
 		return plan.Err()
 	}
-	return plan.Run(ctx, func(s provision.Step) { fmt.Fprintf(h.app.Out, "%s: %s\n", s.State, s.What) })
+	return plan.Run(ctx, func(s provision.Step) { fmt.Fprintf(h.Out, "%s: %s\n", s.State, s.What) })
 }
 
-// RestartSupervisor implements rotation.Host.
-func (h *rotatingHost) RestartSupervisor(ctx context.Context) error {
-	return provision.RestartSupervisor(ctx, h.instance.Unit("pgvigil"))
+// RestartSupervisor implements Host.
+func (h *LocalHost) RestartSupervisor(ctx context.Context) error {
+	return provision.RestartSupervisor(ctx, h.Instance.Unit("pgvigil"))
 }

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package cli
+package products
 
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,18 +13,8 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 )
 
-// platform returns the facts of this host's distribution.
-func (a *App) platform() platform.Platform {
-	if a.Platform != nil {
-		return *a.Platform
-	}
-	return platform.Detect()
-}
-
-// findMisfits returns where the router blocks do not fit the packages of this host's distribution.
-func (r renderer) findMisfits(ctx context.Context) (found []doctor.Finding) {
-	quiet := *r.app // others report the errors of the blocks
-	quiet.Err, r.app = io.Discard, &quiet
+// Misfits returns where the router blocks do not fit the packages of this host's distribution.
+func (r *Host) Misfits(ctx context.Context) (found []doctor.Finding) {
 	p := r.platform
 	warn := func(router, change, format string, args ...any) {
 		if !r.lacksRouter(router) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package cli
+// Package client talks to the REST interfaces of supervisors.
+package client
 
 import (
 	"bytes"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 const (
@@ -28,22 +30,22 @@ const (
 	maxAnswer = 16 << 20
 )
 
-// client sends requests to supervisors. It uses the first endpoint that answers. Once a supervisor
+// Client sends requests to supervisors. It uses the first endpoint that answers. Once a supervisor
 // has named the other members, the client can use their endpoints too.
-type client struct {
+type Client struct {
 	// source says where the endpoints come from. Error messages show it.
 	source string
 	// config is the configuration of this host, if the client comes from there.
 	config             *config.Config
-	username, password string
+	Username, Password string
 	endpoints          []*url.URL
 	// distrusted contains the hosts that must not get the password without a certificate, and the
 	// reasons.
 	distrusted map[string]string
 	// substitutes are the endpoints that answer in place of this host's supervisor. If one does,
-	// tellSubstitute is called once, with the error of this host. It may be nil.
+	// TellSubstitute is called once, with the error of this host. It may be nil.
 	substitutes    []*url.URL
-	tellSubstitute func(substitute *url.URL, own error)
+	TellSubstitute func(substitute string, own error)
 	// readsNeedLogin says that a supervisor answers read requests only for its users.
 	readsNeedLogin bool
 	// socket is the path of the Unix socket of this host's supervisor. The client uses it for
@@ -54,95 +56,53 @@ type client struct {
 
 // localEndpoint stands for the Unix socket. No host can have this name, because it contains an
 // underscore and the top-level domain is reserved.
-const localEndpoint = "http://this_host.invalid:8008"
-
-func newClient(source string) *client {
-	return &client{source: source, distrusted: map[string]string{}}
-}
-
-func (c *client) useTLS(settings *tls.Config) {
-	c.http = &http.Client{Timeout: answerTimeout, Transport: &http.Transport{
-		DialContext:     c.dial,
-		TLSClientConfig: settings,
-		Proxy:           nil,
-	}}
-}
+var localEndpoint = &url.URL{Scheme: "http", Host: "this_host.invalid:8008"}
 
 // displayName returns the name of an endpoint for messages.
-func (c *client) displayName(e *url.URL) string {
-	if e.String() == localEndpoint {
+func (c *Client) displayName(e *url.URL) string {
+	if e.Host == localEndpoint.Host {
 		return "supervisor of this host"
 	}
 	return e.Host
 }
 
-func (c *client) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if c.socket != "" && "http://"+address == localEndpoint {
+func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if c.socket != "" && address == localEndpoint.Host {
 		network, address = "unix", c.socket
 	}
-	return dialer.DialContext(ctx, network, address)
+	return Dialer.DialContext(ctx, network, address)
 }
 
-// dialer opens the connections to supervisors.
-var dialer = net.Dialer{Timeout: dialTimeout}
+// Dialer opens the connections to supervisors. Tests use it to keep their traffic on loopback.
+var Dialer = net.Dialer{Timeout: dialTimeout}
 
-func (c *client) addEndpoint(text string) error {
-	u, err := parseEndpoint(text)
-	if err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(c.endpoints, func(e *url.URL) bool { return e.Host == u.Host }) {
-		c.endpoints = append(c.endpoints, u)
-	}
-	return nil
-}
-
-// fetchStatus asks for /v1/status. It also learns the endpoints of the other members from the
+// Status asks for /v1/status. It also learns the endpoints of the other members from the
 // answer.
-func (c *client) fetchStatus(ctx context.Context) (*api.Status, error) {
+func (c *Client) Status(ctx context.Context) (*api.Status, error) {
 	var s api.Status
-	if err := c.get(ctx, "/v1/status", &s); err != nil {
+	if err := c.Get(ctx, "/v1/status", &s); err != nil {
 		return nil, err
 	}
 	for _, m := range s.Members {
 		// A member without an address cannot be asked, but the others can.
-		if err := c.addLearnedEndpoint(m.API); err != nil {
-			continue
-		}
+		_ = c.addLearnedEndpoint(m.API)
 	}
 	return &s, nil
 }
 
-// addLearnedEndpoint adds an endpoint that a supervisor named. It is not trustworthy, because
-// everybody who may write to the DCS can have put it there.
-func (c *client) addLearnedEndpoint(text string) error {
-	before := len(c.endpoints)
-	err := c.addEndpoint(text)
-	if len(c.endpoints) > before {
-		c.distrusted[c.endpoints[before].Host] = "another supervisor named this address"
-	}
-	return err
-}
-
-// forEndpoint returns a client that uses only one endpoint.
-func (c *client) forEndpoint(endpoint string) (*client, error) {
-	only := *c
-	only.endpoints, only.source = nil, "from the member's record in the DCS"
-	return &only, only.addLearnedEndpoint(endpoint)
-}
-
-// get asks one endpoint after the other until one of them answers.
-func (c *client) get(ctx context.Context, path string, into any) error {
+// Get reads the JSON document at a path. It asks one endpoint after the other until one answers.
+func (c *Client) Get(ctx context.Context, path string, into any) error {
 	return c.tryEndpoints(
 		ctx,
 		func(e *url.URL) error { return c.sendRequest(ctx, e, http.MethodGet, path, nil, into) },
-		isUnanswered,
+		IsUnanswered,
 	)
 }
 
-// sendChange asks a supervisor to change something. It tries the next endpoint only if the request
-// certainly did not reach the previous one. Otherwise the change could be made twice.
-func (c *client) sendChange(ctx context.Context, method, path string, body, into any) error {
+// Send asks a supervisor to change something: it sends body as JSON, and decodes the answer.
+// It tries the next endpoint only if the request certainly did not reach the previous one. Otherwise
+// the change could be made twice.
+func (c *Client) Send(ctx context.Context, method, path string, body, into any) error {
 	text, err := json.Marshal(body)
 	if err != nil {
 		return fmt.Errorf("request: %w", err)
@@ -157,15 +117,15 @@ func (c *client) sendChange(ctx context.Context, method, path string, body, into
 // tryEndpoints calls try for one endpoint after the other, until one succeeds or more returns false
 // for an error. The endpoint that answered becomes the first one for later requests. If none
 // succeeds, tryEndpoints returns the errors of all attempts.
-func (c *client) tryEndpoints(ctx context.Context, try func(*url.URL) error, more func(error) bool) error {
+func (c *Client) tryEndpoints(ctx context.Context, try func(*url.URL) error, more func(error) bool) error {
 	var errs []error
 	for i, e := range slices.Clone(c.endpoints) {
 		err := try(e)
 		if err == nil {
 			c.endpoints = slices.Insert(slices.Delete(c.endpoints, i, i+1), 0, e)
-			if c.tellSubstitute != nil && len(errs) > 0 && slices.Contains(c.substitutes, e) {
-				c.tellSubstitute(e, errs[0])
-				c.tellSubstitute = nil
+			if c.TellSubstitute != nil && len(errs) > 0 && slices.Contains(c.substitutes, e) {
+				c.TellSubstitute(e.Host, errs[0])
+				c.TellSubstitute = nil
 			}
 			return nil
 		}
@@ -177,12 +137,12 @@ func (c *client) tryEndpoints(ctx context.Context, try func(*url.URL) error, mor
 	return errors.Join(errs...)
 }
 
-func (c *client) sendRequest(ctx context.Context, e *url.URL, method, path string, body []byte, into any) error {
+func (c *Client) sendRequest(ctx context.Context, e *url.URL, method, path string, body []byte, into any) error {
 	request, err := http.NewRequestWithContext(ctx, method, e.String()+path, bytes.NewReader(body))
 	if err != nil {
-		return usageErrorf("endpoint %s: %w", e.Redacted(), err)
+		return failure.Usage.Errorf("endpoint %s: %w", e.Redacted(), err)
 	}
-	if c.username != "" && (method != http.MethodGet || c.readsNeedLogin) { // most supervisors accept read requests without a login
+	if c.Username != "" && (method != http.MethodGet || c.readsNeedLogin) { // most supervisors accept read requests without a login
 		if why := c.distrusted[e.Host]; why != "" && !c.mustShowCertificate(e) {
 			return &unansweredError{
 				text: fmt.Sprintf(
@@ -194,7 +154,7 @@ func (c *client) sendRequest(ctx context.Context, e *url.URL, method, path strin
 				),
 			}
 		}
-		request.SetBasicAuth(c.username, c.password)
+		request.SetBasicAuth(c.Username, c.Password)
 	}
 	answer, err := c.http.Do(request)
 	if err != nil {
@@ -205,13 +165,13 @@ func (c *client) sendRequest(ctx context.Context, e *url.URL, method, path strin
 	if err != nil {
 		return c.explainNoAnswer(e, err)
 	}
-	if answer.StatusCode == http.StatusUnauthorized && method == http.MethodGet && c.username != "" &&
+	if answer.StatusCode == http.StatusUnauthorized && method == http.MethodGet && c.Username != "" &&
 		!c.readsNeedLogin {
 		c.readsNeedLogin = true
 		return c.sendRequest(ctx, e, method, path, body, into)
 	}
 	if e.Scheme == "http" && demandsTLS(answer.StatusCode, text) {
-		return codedErrorf(ExitError, "%s needs TLS, but pgvigil asked without TLS (%s). Run the command as a user who "+
+		return fmt.Errorf("%s needs TLS, but pgvigil asked without TLS (%s). Run the command as a user who "+
 			"may read the configuration, for example with sudo. Or get a copy of the cluster's ca.pem, and add "+
 			"--endpoint https://%[1]s --ca-file ca.pem. If the supervisor demands a client certificate, also add "+
 			"--cert-file and --key-file", e.Host, c.source)
@@ -220,7 +180,7 @@ func (c *client) sendRequest(ctx context.Context, e *url.URL, method, path strin
 		return statusError(c.displayName(e), answer.StatusCode, text)
 	}
 	if err := json.Unmarshal(text, into); err != nil {
-		return codedErrorf(ExitError, "the answer of %s is not the answer of a supervisor: %w", c.displayName(e), err)
+		return fmt.Errorf("the answer of %s is not the answer of a supervisor: %w", c.displayName(e), err)
 	}
 	return nil
 }
@@ -233,7 +193,7 @@ func demandsTLS(status int, text []byte) bool {
 }
 
 // mustShowCertificate reports whether an endpoint must prove its identity with a certificate.
-func (c *client) mustShowCertificate(e *url.URL) bool {
+func (c *Client) mustShowCertificate(e *url.URL) bool {
 	t, ok := c.http.Transport.(*http.Transport)
 	return ok && e.Scheme == "https" && !t.TLSClientConfig.InsecureSkipVerify
 }
@@ -247,7 +207,8 @@ type unansweredError struct {
 
 func (u *unansweredError) Error() string { return u.text }
 
-func isUnanswered(err error) bool { return errors.As(err, new(*unansweredError)) }
+// IsUnanswered reports whether an error means that an endpoint gave no answer.
+func IsUnanswered(err error) bool { return errors.As(err, new(*unansweredError)) }
 
 func isUnreached(err error) bool {
 	u := new(unansweredError)
@@ -255,14 +216,14 @@ func isUnreached(err error) bool {
 }
 
 // explainNoAnswer tells the operator why there is no answer, and what to check.
-func (c *client) explainNoAnswer(e *url.URL, err error) error {
+func (c *Client) explainNoAnswer(e *url.URL, err error) error {
 	var dial *net.OpError
 	reached := !errors.As(err, &dial) || dial.Op != "dial"
 	var timeout net.Error
 	var text string
 	switch {
 	case errors.Is(err, context.Canceled):
-		return codedErrorf(ExitError, "interrupted")
+		return errors.New("interrupted")
 	case errors.Is(err, syscall.ECONNREFUSED):
 		text = fmt.Sprintf(
 			"%s refuses connections (%s). Check whether the supervisor runs there: systemctl status pgvigil",
@@ -295,7 +256,15 @@ func isCertificateError(err error) bool {
 func statusError(who string, status int, text []byte) error {
 	var said api.Error
 	if err := json.Unmarshal(text, &said); err != nil || said.Error == "" {
-		return codedErrorf(ExitError, "%s answered %d %s", who, status, http.StatusText(status))
+		return fmt.Errorf("%s answered %d %s", who, status, http.StatusText(status))
 	}
-	return codedErrorf(codeOfStatus(status), "%s: %s", who, said.Error)
+	if kind, known := kindOfStatus[status]; known {
+		return kind.Errorf("%s: %s", who, said.Error)
+	}
+	return fmt.Errorf("%s: %s", who, said.Error)
+}
+
+var kindOfStatus = map[int]failure.Kind{
+	http.StatusBadRequest: failure.Usage, http.StatusUnauthorized: failure.Permission, http.StatusForbidden: failure.Permission,
+	http.StatusConflict: failure.Refused, http.StatusPreconditionFailed: failure.Refused, http.StatusServiceUnavailable: failure.DCS,
 }

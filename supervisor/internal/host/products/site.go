@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package cli
+package products
 
 import (
 	"context"
@@ -9,26 +9,26 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
-// describeSite describes the products that this host runs for the configuration in a directory.
-func (a *App) describeSite(ctx context.Context, cfg *config.Config, dir string) (s provision.Site, err error) {
-	r := &renderer{app: a}
-	r.use(cfg, dir)
+// Site describes all products that this host runs.
+func (r *Host) Site(ctx context.Context) (s provision.Site, err error) {
+	cfg := r.cfg
 	s = provision.Site{Config: cfg, Platform: r.platform, Instance: r.instance, Interface: interfaceWith(cfg.Server.Host)}
 	var diags *config.Diagnostics
 	if s.Embedded, diags = cfg.DecodeEmbedded(); diags.HasErrors() {
-		return s, a.reportUnusableConfig(diags)
+		return s, failure.Config{Diagnostics: diags}
 	}
 	peers, _, _ := r.etcdPeers() // without valid endpoints, no etcd on this host is known
 	hasEtcd := s.Embedded == nil && slices.ContainsFunc(peers, func(p render.EtcdMember) bool { return p.Host == cfg.Server.Host })
-	s.Etcd = describeIf(ctx, hasEtcd, r.describeEtcd, &err)
-	s.HAProxy = describeIf(ctx, !r.lacksRouter("haproxy"), r.describeHAProxy, &err)
-	s.Keepalived = describeIf(ctx, !r.lacksRouter("keepalived"), r.describeKeepalived, &err)
-	s.PgBouncer = describeIf(ctx, !r.lacksRouter("pgbouncer"), r.describePgBouncer, &err)
-	s.Firewalld = describeIf(ctx, provision.IsRunning(ctx, "firewalld"), r.describeFirewalld, &err)
+	s.Etcd = describeIf(ctx, hasEtcd, r.Etcd, &err)
+	s.HAProxy = describeIf(ctx, !r.lacksRouter("haproxy"), r.HAProxy, &err)
+	s.Keepalived = describeIf(ctx, !r.lacksRouter("keepalived"), r.Keepalived, &err)
+	s.PgBouncer = describeIf(ctx, !r.lacksRouter("pgbouncer"), r.PgBouncer, &err)
+	s.Firewalld = describeIf(ctx, provision.IsRunning(ctx, "firewalld"), r.Firewalld, &err)
 	if s.PgBouncer != nil && err == nil {
-		console, _ := r.pgbouncerBlock() // describePgBouncer has read both blocks
+		console, _ := r.pgbouncerBlock() // PgBouncer has read both blocks
 		pooler, _ := r.poolerBlock()
 		s.Logins = slices.DeleteFunc([]provision.Login{
 			{User: s.PgBouncer.Admin, Password: console.Password, PasswordFile: console.PasswordFile},

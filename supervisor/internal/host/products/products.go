@@ -1,28 +1,62 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package cli
+// Package products derives from a configuration how HAProxy, Keepalived, PgBouncer, etcd and firewalld
+// must be configured. Package render turns the result into text, and package provision installs it.
+package products
 
 import (
 	"cmp"
 	"context"
+	"io"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
-// These functions describe the configuration of each product. render prints it, and setup --apply
-// writes it.
+// Host describes the products that one host runs for one cluster.
+type Host struct {
+	Choices
+	// Connect returns a client for the supervisor. It is needed only without a routing block.
+	Connect func() (*client.Client, error)
+	// Warnings gets a message if the members are incomplete.
+	Warnings io.Writer
+
+	cfg *config.Config
+	// platform has the paths for instance.
+	platform platform.Platform
+	instance platform.Instance
+}
+
+// Choices are what the operator says in addition to the configuration.
+type Choices struct {
+	// Members has the form NAME=HOST or NAME=HOST:PORT.
+	Members []string
+	// For is the member or host to describe. If it is empty, it is this host.
+	For string
+	// VIP and Interface are for Keepalived.
+	VIP, Interface string
+}
+
+// New returns the host of a configuration that was read from path.
+func New(cfg *config.Config, path string, on platform.Platform) *Host {
+	instance, _ := platform.InstanceOf(filepath.Clean(strings.TrimSuffix(path, "/pgvigil.hcl")))
+	return &Host{cfg: cfg, platform: on.For(instance), instance: instance}
+}
 
 // clusterSettings returns the description of the cluster without its members.
-func (r *renderer) clusterSettings() render.Cluster {
+func (r *Host) clusterSettings() render.Cluster {
 	return render.Cluster{
 		Name: r.cfg.Cluster.Name, User: r.cfg.Server.User, Platform: r.platform, Instance: r.instance, Allowed: r.allowedNetworks(),
 	}
@@ -30,7 +64,7 @@ func (r *renderer) clusterSettings() render.Cluster {
 
 // allowedNetworks returns the networks of the clients, and the addresses from which the members test
 // the routers. It is empty if everybody may connect.
-func (r *renderer) allowedNetworks() []netip.Prefix {
+func (r *Host) allowedNetworks() []netip.Prefix {
 	routing := r.cfg.Routing
 	if routing == nil || len(routing.ClientsFrom) == 0 {
 		return nil
@@ -52,7 +86,8 @@ func (r *renderer) allowedNetworks() []netip.Prefix {
 	return allowed
 }
 
-func (r *renderer) describeHAProxy(ctx context.Context) (render.HAProxy, error) {
+// HAProxy describes the configuration of HAProxy.
+func (r *Host) HAProxy(ctx context.Context) (render.HAProxy, error) {
 	h, err := r.describeHAProxyAlone(ctx)
 	if err == nil && h.ManagedFile == "" {
 		h.Members, err = r.listMembers(ctx)
@@ -61,7 +96,7 @@ func (r *renderer) describeHAProxy(ctx context.Context) (render.HAProxy, error) 
 }
 
 // describeHAProxyAlone leaves the members out.
-func (r *renderer) describeHAProxyAlone(ctx context.Context) (render.HAProxy, error) {
+func (r *Host) describeHAProxyAlone(ctx context.Context) (render.HAProxy, error) {
 	b, err := r.haproxyBlock()
 	if err != nil {
 		return render.HAProxy{}, err
@@ -85,7 +120,7 @@ func (r *renderer) describeHAProxyAlone(ctx context.Context) (render.HAProxy, er
 
 // checkTLS returns how health checks connect to the REST interfaces. It assumes that all members
 // have the same settings as this one.
-func (r *renderer) checkTLS() *render.CheckTLS {
+func (r *Host) checkTLS() *render.CheckTLS {
 	tls := r.cfg.API.TLS
 	if tls == nil {
 		return nil
@@ -100,7 +135,8 @@ func (r *renderer) checkTLS() *render.CheckTLS {
 	return check
 }
 
-func (r *renderer) describeKeepalived(ctx context.Context) (k render.Keepalived, err error) {
+// Keepalived describes the configuration of Keepalived.
+func (r *Host) Keepalived(ctx context.Context) (k render.Keepalived, err error) {
 	b, err := r.keepalivedBlock()
 	if err != nil {
 		return k, err
@@ -112,7 +148,7 @@ func (r *renderer) describeKeepalived(ctx context.Context) (k render.Keepalived,
 	if k.Suggest {
 		k.TrackFile = r.platform.TrackFile
 	}
-	if k.VIP, err = b.chooseVIP(r.givenVIP); err != nil {
+	if k.VIP, err = b.chooseVIP(r.VIP); err != nil {
 		return k, err
 	}
 	if k.Members, err = r.listMembers(ctx); err != nil {
@@ -123,19 +159,19 @@ func (r *renderer) describeKeepalived(ctx context.Context) (k render.Keepalived,
 	}
 	if routing := r.cfg.Routing; routing != nil && len(routing.VIPMembers) > 0 {
 		if !slices.Contains(routing.VIPMembers, k.Self.Name) {
-			return k, usageErrorf("%s is not in vip_members of the routing block, so its host needs no Keepalived", k.Self.Name)
+			return k, failure.Usage.Errorf("%s is not in vip_members of the routing block, so its host needs no Keepalived", k.Self.Name)
 		}
 		k.Members = slices.DeleteFunc(k.Members, func(m render.Member) bool { return !slices.Contains(routing.VIPMembers, m.Name) })
 	}
-	if k.Interface = cmp.Or(r.givenInterface, interfaceWith(k.Self.Host)); k.Interface == "" {
-		return k, usageErrorf("no network interface of this host has the address of %s (%s): give --interface NAME",
+	if k.Interface = cmp.Or(r.Interface, interfaceWith(k.Self.Host)); k.Interface == "" {
+		return k, failure.Usage.Errorf("no network interface of this host has the address of %s (%s): give --interface NAME",
 			k.Self.Name, k.Self.Host)
 	}
 	return k, nil
 }
 
 // belongsToOthers reports whether a path exists, and does not belong to the supervisor's user.
-func (r *renderer) belongsToOthers(path string) bool {
+func (r *Host) belongsToOthers(path string) bool {
 	var st unix.Stat_t
 	owner, err := account.Find(r.cfg.Server.User)
 	return unix.Stat(path, &st) == nil && (err != nil || int(st.Uid) != owner.UID)
@@ -162,7 +198,8 @@ func interfaceWith(address string) string {
 	return ""
 }
 
-func (r *renderer) describePgBouncer(context.Context) (p render.PgBouncer, err error) {
+// PgBouncer describes the configuration of PgBouncer.
+func (r *Host) PgBouncer(context.Context) (p render.PgBouncer, err error) {
 	b, err := r.pgbouncerBlock()
 	if err != nil {
 		return p, err
@@ -192,20 +229,21 @@ func (r *renderer) describePgBouncer(context.Context) (p render.PgBouncer, err e
 	return p, nil
 }
 
-func (r *renderer) describeEtcd(context.Context) (e render.Etcd, err error) {
+// Etcd describes the configuration of etcd.
+func (r *Host) Etcd(context.Context) (e render.Etcd, err error) {
 	embedded, diags := r.cfg.DecodeEmbedded()
 	switch {
 	case diags.HasErrors():
-		return e, r.app.reportUnusableConfig(diags)
+		return e, failure.Config{Diagnostics: diags}
 	case embedded != nil:
-		return e, usageErrorf("dcs %q has an embedded block, so pgvigil runs etcd, and etcd needs no configuration file",
+		return e, failure.Usage.Errorf("dcs %q has an embedded block, so pgvigil runs etcd, and etcd needs no configuration file",
 			r.cfg.DCS.Name)
 	}
 	e.Cluster = r.clusterSettings()
 	if e.Peers, e.Scheme, err = r.etcdPeers(); err != nil {
 		return e, err
 	}
-	own := cmp.Or(r.targetHost, r.cfg.Server.Host)
+	own := cmp.Or(r.For, r.cfg.Server.Host)
 	var hosts []string
 	for _, p := range e.Peers {
 		if hosts = append(hosts, p.Host); p.Host == own {
@@ -213,18 +251,19 @@ func (r *renderer) describeEtcd(context.Context) (e render.Etcd, err error) {
 			return e, nil
 		}
 	}
-	return e, usageErrorf("%q is not in the endpoints of dcs %q: give --for with one of %s",
+	return e, failure.Usage.Errorf("%q is not in the endpoints of dcs %q: give --for with one of %s",
 		own, r.cfg.DCS.Name, strings.Join(hosts, ", "))
 }
 
-func (r *renderer) describeFirewalld(ctx context.Context) (f render.Firewalld, err error) {
+// Firewalld describes the configuration of firewalld.
+func (r *Host) Firewalld(ctx context.Context) (f render.Firewalld, err error) {
 	f.Cluster = r.clusterSettings()
 	if f.Members, err = r.listMembers(ctx); err != nil {
 		return f, err
 	}
 	for _, m := range f.Members {
 		if _, err := netip.ParseAddr(m.Host); err != nil {
-			return f, usageErrorf("firewalld needs the IP address of %s, but pgvigil only knows the name %s: give --member %s=ADDRESS",
+			return f, failure.Usage.Errorf("firewalld needs the IP address of %s, but pgvigil only knows the name %s: give --member %s=ADDRESS",
 				m.Name, m.Host, m.Name)
 		}
 	}
@@ -242,4 +281,11 @@ func (r *renderer) describeFirewalld(ctx context.Context) (f render.Firewalld, e
 	f.Console = r.cfg.Routing != nil && r.cfg.API.TLS != nil && r.cfg.API.Auth != nil
 	f.Etcd, err = r.etcdPorts(f.Members)
 	return f, err
+}
+
+// Prometheus describes the members as targets of Prometheus.
+func (r *Host) Prometheus(ctx context.Context) (p render.Prometheus, err error) {
+	p = render.Prometheus{Cluster: r.clusterSettings(), TLS: r.cfg.API.TLS != nil}
+	p.Members, err = r.listMembers(ctx)
+	return p, err
 }

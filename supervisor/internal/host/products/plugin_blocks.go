@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package cli
+package products
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 // The parts of the plugins' blocks that render needs. The defaults are those of the plugins'
@@ -20,20 +21,20 @@ import (
 
 // decodeRouter decodes the needed part of a router's block. If the block is missing, the defaults
 // apply.
-func (r *renderer) decodeRouter(name string, into any) error {
+func (r *Host) decodeRouter(name string, into any) error {
 	block, _ := r.cfg.Router(name)
 	return r.decodeBlock(block, name, into)
 }
 
-func (r *renderer) decodeBlock(block config.PluginBlock, plugin string, into any) error {
+func (r *Host) decodeBlock(block config.PluginBlock, plugin string, into any) error {
 	if diags := r.cfg.DecodePart(block, config.PluginSchema(plugin), into); diags.HasErrors() {
-		return r.app.reportUnusableConfig(diags)
+		return failure.Config{Diagnostics: diags}
 	}
 	return nil
 }
 
 // lacksRouter reports whether the configuration has no block for a router.
-func (r *renderer) lacksRouter(name string) bool {
+func (r *Host) lacksRouter(name string) bool {
 	_, there := r.cfg.Router(name)
 	return !there
 }
@@ -56,11 +57,11 @@ type haproxyBlock struct {
 	} `json:"config_file"`
 }
 
-func (r *renderer) haproxyBlock() (haproxyBlock, error) {
+func (r *Host) haproxyBlock() (haproxyBlock, error) {
 	var b haproxyBlock
 	err := r.decodeRouter("haproxy", &b)
 	if err == nil && len(b.Sockets) == 0 {
-		err = usageErrorf("router \"haproxy\" has no sockets: write the path of HAProxy's admin socket there")
+		err = failure.Usage.Errorf("router \"haproxy\" has no sockets: write the path of HAProxy's admin socket there")
 	}
 	return b, err
 }
@@ -104,7 +105,7 @@ type keepalivedBlock struct {
 
 const followHAProxy = "haproxy"
 
-func (r *renderer) keepalivedBlock() (keepalivedBlock, error) {
+func (r *Host) keepalivedBlock() (keepalivedBlock, error) {
 	var b keepalivedBlock
 	err := r.decodeRouter("keepalived", &b)
 	switch {
@@ -114,7 +115,7 @@ func (r *renderer) keepalivedBlock() (keepalivedBlock, error) {
 		h, err = r.haproxyBlock()
 		b.Follow, b.Backend = followHAProxy, h.Primary
 	case b.Follow == followHAProxy && b.Backend == "":
-		err = usageErrorf(
+		err = failure.Usage.Errorf(
 			"router \"keepalived\" has follow = \"haproxy\", so it also needs haproxy_backend, " +
 				"the name of the HAProxy section that leads to the primary",
 		)
@@ -138,7 +139,7 @@ func (b keepalivedBlock) chooseVIP(given string) (string, error) {
 		given = b.VIP
 	}
 	if given == "" {
-		return "", usageErrorf(
+		return "", failure.Usage.Errorf(
 			"there is no virtual address: give --vip ADDRESS, or write vip = \"ADDRESS\" in router \"keepalived\"",
 		)
 	}
@@ -147,10 +148,10 @@ func (b keepalivedBlock) chooseVIP(given string) (string, error) {
 		address, err = prefix.Addr(), nil
 	}
 	if err != nil {
-		return "", usageErrorf("virtual address %q must be an IP address, such as 10.0.0.100 or 10.0.0.100/24", given)
+		return "", failure.Usage.Errorf("virtual address %q must be an IP address, such as 10.0.0.100 or 10.0.0.100/24", given)
 	}
 	if own, bad := netip.ParseAddr(b.VIP); bad == nil && own != address {
-		return "", usageErrorf(
+		return "", failure.Usage.Errorf(
 			"--vip is %s, but router \"keepalived\" has vip = %q: both must be the same address",
 			given,
 			b.VIP,
@@ -169,14 +170,14 @@ type pgbouncerBlock struct {
 	} `json:"databases_file"`
 }
 
-func (r *renderer) pgbouncerBlock() (pgbouncerBlock, error) {
+func (r *Host) pgbouncerBlock() (pgbouncerBlock, error) {
 	var b pgbouncerBlock
 	err := r.decodeRouter("pgbouncer", &b)
 	if b.Consoles == nil { // the plugin has no default
 		b.Consoles = []string{r.platform.PgBouncerConsole(6432)}
 	}
 	if err == nil && len(b.Consoles) == 0 {
-		err = usageErrorf(
+		err = failure.Usage.Errorf(
 			"router \"pgbouncer\" has no consoles: write there how to connect to each PgBouncer, such as " +
 				"\"host=/run/postgresql user=pgvigil\"",
 		)
@@ -214,7 +215,7 @@ type poolerBlock struct {
 	PasswordFile string `json:"password_file"`
 }
 
-func (r *renderer) poolerBlock() (poolerBlock, error) {
+func (r *Host) poolerBlock() (poolerBlock, error) {
 	var b struct {
 		Pooler poolerBlock `json:"pooler"`
 	}
@@ -222,31 +223,12 @@ func (r *renderer) poolerBlock() (poolerBlock, error) {
 	return b.Pooler, err
 }
 
-// etcdBlock contains the needed settings of the block dcs "etcd".
-type etcdBlock struct {
-	Endpoints []string `json:"endpoints"`
-	TLS       struct {
-		CertFile string `json:"cert_file"`
-		CAFile   string `json:"ca_file"`
-	} `json:"tls"`
-}
-
-// etcdOf returns the block of a valid configuration, with the endpoints of an embedded etcd.
-func etcdOf(cfg *config.Config) (b etcdBlock, isEmbedded bool) {
-	cfg.DecodePart(cfg.DCS, config.PluginSchema("etcd"), &b)
-	embedded, _ := cfg.DecodeEmbedded()
-	if embedded != nil {
-		b.Endpoints = embedded.Endpoints
-	}
-	return b, embedded != nil
-}
-
 // etcdPeers returns the members of etcd and their URL scheme, taken from the endpoints in dcs
 // "etcd". Each member is named after its host. So the names are the same on all hosts, even before
 // pgvigil runs.
-func (r *renderer) etcdPeers() ([]render.EtcdMember, string, error) {
+func (r *Host) etcdPeers() ([]render.EtcdMember, string, error) {
 	if r.cfg.DCS.Name != "etcd" {
-		return nil, "", usageErrorf("this cluster uses dcs %q, not etcd", r.cfg.DCS.Name)
+		return nil, "", failure.Usage.Errorf("this cluster uses dcs %q, not etcd", r.cfg.DCS.Name)
 	}
 	var b struct {
 		Endpoints []string `json:"endpoints"`
@@ -259,7 +241,7 @@ func (r *renderer) etcdPeers() ([]render.EtcdMember, string, error) {
 	for _, text := range b.Endpoints {
 		u, err := url.Parse(text)
 		if err != nil || !safeWord.MatchString(u.Hostname()) || u.Port() == "" || scheme != "" && u.Scheme != scheme {
-			return nil, "", usageErrorf(
+			return nil, "", failure.Usage.Errorf(
 				"endpoint %q of dcs \"etcd\" must have a scheme, a host and a port, and all endpoints must have the same scheme",
 				text,
 			)
@@ -268,18 +250,18 @@ func (r *renderer) etcdPeers() ([]render.EtcdMember, string, error) {
 		peers = append(peers, render.EtcdMember{Name: u.Hostname(), Host: u.Hostname(), Port: u.Port()})
 	}
 	if peers == nil {
-		return nil, "", usageErrorf("dcs \"etcd\" has no endpoints: write the client URL of each etcd member there")
+		return nil, "", failure.Usage.Errorf("dcs \"etcd\" has no endpoints: write the client URL of each etcd member there")
 	}
 	return peers, scheme, nil
 }
 
 // etcdPorts returns the ports of etcd on the members' hosts. It returns none if etcd runs on other
 // hosts.
-func (r *renderer) etcdPorts(members []render.Member) ([]string, error) {
+func (r *Host) etcdPorts(members []render.Member) ([]string, error) {
 	embedded, diags := r.cfg.DecodeEmbedded()
 	switch {
 	case diags.HasErrors():
-		return nil, r.app.reportUnusableConfig(diags)
+		return nil, failure.Config{Diagnostics: diags}
 	case embedded != nil:
 		return []string{portOf(embedded.ListenClient), portOf(embedded.ListenPeer)}, nil
 	case r.cfg.DCS.Name != "etcd":
