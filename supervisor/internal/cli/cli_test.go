@@ -288,8 +288,11 @@ func TestManualPages(t *testing.T) {
 	}
 	for _, page := range []string{"pgvigil", "pgvigil-list", "pgvigil-switchover", "pgvigil-config-validate", "pgvigil-dcs-serve"} {
 		text, err := os.ReadFile(filepath.Join(dir, page+".1"))
-		if err != nil || !bytes.HasPrefix(text, []byte(".TH ")) {
+		if err != nil || !bytes.Contains(text, []byte("\n.TH ")) {
 			t.Errorf("%s: %v", page, err)
+		}
+		if has := bytes.Contains(text, []byte(".SH EXIT STATUS")); has != (page == "pgvigil") {
+			t.Errorf("%s: has the exit codes: %v", page, has)
 		}
 	}
 	if _, err := os.Stat(filepath.Join(dir, "pgvigil-gen-man.1")); err == nil {

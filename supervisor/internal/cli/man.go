@@ -3,13 +3,8 @@
 package cli
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
-
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
+	"github.com/spf13/cobra/doc"
 )
 
 // genCommand returns the hidden command that creates files for packages.
@@ -22,123 +17,36 @@ func (a *App) genCommand() *cobra.Command {
 	return c
 }
 
-// writePages writes the manual pages of a command and of all its subcommands.
-func writePages(c *cobra.Command, dir string) error {
-	file := filepath.Join(dir, strings.ReplaceAll(c.CommandPath(), " ", "-")+".1")
-	if err := os.WriteFile(file, []byte(manPage(c)), 0o644); err != nil { //nolint:gosec // manual pages are for everybody
-		return fmt.Errorf("manual page: %w", err)
+// writePages writes the manual pages of all commands. SOURCE_DATE_EPOCH sets their date.
+func writePages(root *cobra.Command, dir string) error {
+	if completion, _, err := root.Find([]string{"completion"}); err == nil {
+		completion.Hidden = true // the packages install the completions
 	}
-	for _, sub := range c.Commands() {
-		if sub.Hidden || sub.Name() == "help" || sub.Name() == "completion" {
-			continue
-		}
-		if err := writePages(sub, dir); err != nil {
-			return err
-		}
-	}
-	return nil
+	root.Long += manSections
+	root.DisableAutoGenTag = true
+	return doc.GenManTree(root, &doc.GenManHeader{Source: "pgvigil", Manual: "pgvigil manual"}, dir)
 }
 
-func manPage(c *cobra.Command) string {
-	var b strings.Builder
-	name := strings.ReplaceAll(c.CommandPath(), " ", "-")
-	fmt.Fprintf(&b, ".TH %q 1 \"\" \"pgvigil\" \"pgvigil manual\"\n", strings.ToUpper(name))
-	fmt.Fprintf(&b, ".SH NAME\n%s \\- %s\n", escapeRoff(name), escapeRoff(c.Short))
-	fmt.Fprintf(&b, ".SH SYNOPSIS\n.B %s\n", escapeRoff(c.UseLine()))
-	long := c.Long
-	if long == "" {
-		long = c.Short + "."
-	}
-	fmt.Fprintf(&b, ".SH DESCRIPTION\n%s\n", strings.ReplaceAll(escapeRoff(long), "\n\n", "\n.PP\n"))
-	manOptions(&b, "OPTIONS", c.NonInheritedFlags())
-	manOptions(&b, "GLOBAL OPTIONS", c.InheritedFlags())
-	if !c.HasParent() {
-		manTail(&b)
-	}
-	manSeeAlso(&b, c)
-	return b.String()
-}
+// manSections are the further sections of pgvigil(1), in Markdown.
+const manSections = `
 
-func manOptions(b *strings.Builder, title string, flags *pflag.FlagSet) {
-	if !flags.HasAvailableFlags() {
-		return
-	}
-	fmt.Fprintf(b, ".SH %s\n", title)
-	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Hidden {
-			return
-		}
-		value, text := pflag.UnquoteUsage(f)
-		spelt := "--" + f.Name
-		if f.Shorthand != "" {
-			spelt = "-" + f.Shorthand + ", " + spelt
-		}
-		if value != "" {
-			spelt += " " + value
-		}
-		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", escapeRoff(spelt), escapeRoff(text))
-	})
-}
+# EXIT STATUS
 
-// exitCodes describes the exit codes, in their order.
-func exitCodes() []string {
-	return []string{
-		"success",
-		"any other failure",
-		"wrong usage, request or configuration",
-		"list --check: there is a leader, but there is another problem; import: some settings were not converted",
-		"there is no leader; list --check: clients cannot write, or this is not known",
-		"timeout; the operation goes on",
-		"refused: the state of the cluster does not allow the request",
-		"the supervisor could not write the request to the DCS",
-		"not permitted",
-		"doctor has found an error",
-	}
-}
+- **0**: success
+- **1**: any other failure
+- **2**: wrong usage, request or configuration
+- **3**: list --check: there is a leader, but there is another problem; import: some settings were not converted
+- **4**: there is no leader; list --check: clients cannot write, or this is not known
+- **5**: timeout; the operation goes on
+- **6**: refused: the state of the cluster does not allow the request
+- **7**: the supervisor could not write the request to the DCS
+- **8**: not permitted
+- **9**: doctor has found an error
 
-func manTail(b *strings.Builder) {
-	b.WriteString(".SH EXIT STATUS\n")
-	for code, text := range exitCodes() {
-		fmt.Fprintf(b, ".TP\n.B %d\n%s\n", code, escapeRoff(text))
-	}
-	b.WriteString(".SH ENVIRONMENT\n")
-	for _, v := range [][2]string{
-		{"PGVIGIL_CONFIG", "Configuration file or directory."},
-		{"PGVIGIL_ENDPOINT", "URLs of the supervisors to ask, separated by commas."},
-		{"PGVIGIL_USERNAME, PGVIGIL_PASSWORD",
-			"User name and password for changes. pgvigil uses them with PGVIGIL_ENDPOINT or --endpoint."},
-		{"NO_COLOR", "If this variable is set, the output has no colours."},
-	} {
-		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", escapeRoff(v[0]), escapeRoff(v[1]))
-	}
-}
+# ENVIRONMENT
 
-func manSeeAlso(b *strings.Builder, c *cobra.Command) {
-	var names []string
-	if c.HasParent() {
-		names = append(names, c.Parent().CommandPath())
-	}
-	for _, sub := range c.Commands() {
-		if !sub.Hidden && sub.Name() != "help" && sub.Name() != "completion" {
-			names = append(names, sub.CommandPath())
-		}
-	}
-	for i, n := range names {
-		names[i] = "\\fB" + escapeRoff(strings.ReplaceAll(n, " ", "-")) + "\\fR(1)"
-	}
-	if len(names) > 0 {
-		fmt.Fprintf(b, ".SH SEE ALSO\n%s\n", strings.Join(names, ", "))
-	}
-}
-
-// escapeRoff escapes text so that roff prints it unchanged.
-func escapeRoff(text string) string {
-	text = strings.NewReplacer(`\`, `\e`, "-", `\-`, "…", "...").Replace(text)
-	lines := strings.Split(text, "\n")
-	for i, l := range lines {
-		if strings.HasPrefix(l, ".") || strings.HasPrefix(l, "'") {
-			lines[i] = `\&` + l
-		}
-	}
-	return strings.Join(lines, "\n")
-}
+- **PGVIGIL_CONFIG**: configuration file or directory
+- **PGVIGIL_ENDPOINT**: URLs of the supervisors to ask, separated by commas
+- **PGVIGIL_USERNAME**, **PGVIGIL_PASSWORD**: user name and password for changes, used with PGVIGIL_ENDPOINT or --endpoint
+- **NO_COLOR**: if this variable is set, the output has no colours
+`
