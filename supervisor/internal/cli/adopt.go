@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -144,8 +143,7 @@ func writeLaterLosses(w io.Writer, found []api.Hindrance) error {
 	for _, h := range found {
 		text += "  " + makePrintable(h.What) + "\n"
 	}
-	_, err := io.WriteString(w, text)
-	return wrapOutput(err)
+	return printf(w, "%s", text)
 }
 
 // withPlugin starts a plugin of the configuration, and calls f with the plugin and its body.
@@ -169,22 +167,18 @@ func (a *App) withPlugin(
 }
 
 func (a *App) writePlan(w io.Writer, plan adoptionPlan) error {
+	var lines []string
 	if len(plan.MissingHBALines) > 0 {
-		if _, err := fmt.Fprintln(w, "First add these lines at the top of pg_hba.conf, and reload PostgreSQL:"); err != nil {
-			return wrapOutput(err)
-		}
-		for _, line := range plan.MissingHBALines {
-			if _, err := fmt.Fprintf(w, "  %s\n", makePrintable(line)); err != nil {
-				return wrapOutput(err)
-			}
-		}
+		lines = append(lines, "First add these lines at the top of pg_hba.conf, and reload PostgreSQL:")
 	}
-	if plan.LoginProblem != "" {
-		return nil
+	for _, line := range plan.MissingHBALines {
+		lines = append(lines, "  "+line)
+	}
+	if err := printLines(w, lines...); err != nil || plan.LoginProblem != "" {
+		return err
 	}
 	if len(plan.Settings) == 0 {
-		_, err := fmt.Fprintln(w, "No setting of PostgreSQL changes.")
-		return wrapOutput(err)
+		return printLines(w, "No setting of PostgreSQL changes.")
 	}
 	t := &table{head: []string{"Setting", "Now", "Then", "When"}, colour: a.useColour()}
 	for _, s := range plan.Settings {

@@ -45,7 +45,7 @@ fingerprint of the authority must be the same on all hosts.`,
 		}
 		found, err := authority.Read(cfg.Certificates.Directory)
 		if err != nil {
-			return codedErrorf(ExitError, "%w", err)
+			return err
 		}
 		if done, err := f.writeStructured(a.Out, found); done {
 			return err
@@ -101,10 +101,7 @@ changed the secret of the cluster, run the command again.`,
 				return usageErrorf("--user %s: %w", user, err)
 			}
 		}
-		if err := cfg.CertificateKeeper().ExportFiles(args[0], owner.UID, owner.GID); err != nil {
-			return codedErrorf(ExitError, "%w", err)
-		}
-		return nil
+		return cfg.CertificateKeeper().ExportFiles(args[0], owner.UID, owner.GID)
 	}
 	return c
 }

@@ -36,7 +36,7 @@ command again.`,
 			}
 			signer, err := cfg.CertificateKeeper().Authority()
 			if err != nil {
-				return codedErrorf(ExitError, "%w", err)
+				return err
 			}
 			hosts, err := a.memberCertificates(c.Context(), cfg, signer)
 			if err != nil {
@@ -44,14 +44,13 @@ command again.`,
 			}
 			certificates, names, err := signer.BrowserCertificates(hosts, time.Now())
 			if err != nil {
-				return codedErrorf(ExitError, "%w", err)
+				return err
 			}
 			fmt.Fprintln(a.Err, "The certificate permits only these names and addresses:", makePrintable(strings.Join(names, " ")))
 			if len(certificates) > 1 {
 				fmt.Fprintf(a.Err, "The members sign with different secrets, so there are %d certificates. Import each of them.\n", len(certificates))
 			}
-			_, err = a.Out.Write(bytes.Join(certificates, nil))
-			return wrapOutput(err)
+			return printf(a.Out, "%s", bytes.Join(certificates, nil))
 		},
 	}
 }

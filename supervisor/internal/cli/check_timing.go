@@ -91,8 +91,7 @@ func writeTiming(w io.Writer, t timing.Report) error {
 	for _, p := range t.FailoverParts {
 		fmt.Fprintf(&b, "  %8s  %s\n", formatSeconds(p.Seconds), p.What)
 	}
-	_, err := io.WriteString(w, b.String())
-	return wrapOutput(err)
+	return printf(w, "%s", b.String())
 }
 
 func formatSeconds(s float64) string {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
@@ -62,11 +63,10 @@ func (a *App) dismantle(ctx context.Context, o dismantleOptions) error {
 		return err
 	}
 	if o.dryRun {
-		if done, err := o.format.writeStructured(a.Out, plan); done || err != nil {
+		if done, err := o.format.writeStructured(a.Out, plan); done {
 			return err
 		}
-		_, err := fmt.Fprint(a.Out, describeDismantling(plan))
-		return wrapOutput(err)
+		return printf(a.Out, "%s", describeDismantling(plan))
 	}
 	if err := a.confirmDismantling(o, plan); err != nil {
 		return err
@@ -80,12 +80,11 @@ func (a *App) dismantle(ctx context.Context, o dismantleOptions) error {
 	if err := a.awaitDismantled(ctx, client, before, began); err != nil {
 		return err
 	}
-	if done, err := o.format.writeStructured(a.Out, plan); done || err != nil {
+	if done, err := o.format.writeStructured(a.Out, plan); done {
 		return err
 	}
-	_, err = fmt.Fprintf(a.Out, "cluster %s dismantled: PostgreSQL of %s runs without pgvigil (%.2f s)\n",
+	return printf(a.Out, "cluster %s dismantled: PostgreSQL of %s runs without pgvigil (%.2f s)\n",
 		makePrintable(plan.Cluster), makePrintable(plan.Keep), time.Since(began).Seconds())
-	return wrapOutput(err)
 }
 
 // describeDismantling says in lines what happens, in the right order.
@@ -131,8 +130,6 @@ const silenceAtEnd = 15 * time.Second
 // awaitDismantled waits until the last supervisor says that it has left, and prints which members
 // have left before.
 func (a *App) awaitDismantled(ctx context.Context, client *rest.Client, last *api.Status, began time.Time) error {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	for begun, answered := false, began; ; {
 		s, err := client.Status(ctx)
 		if err == nil {
@@ -156,13 +153,9 @@ func (a *App) awaitDismantled(ctx context.Context, client *rest.Client, last *ap
 			}
 			last = s
 		}
-		select {
-		case <-ctx.Done():
-			if ctx.Err() == context.DeadlineExceeded {
-				return codedErrorf(ExitTimeout, "the cluster is not dismantled yet. This goes on, and pgvigil list shows its state")
-			}
-			return codedErrorf(ExitError, "interrupted, but this goes on: pgvigil list shows its state")
-		case <-tick.C:
+		if !sleep.WithContext(ctx, pollInterval) {
+			return stoppedWaiting(ctx, "the cluster is not dismantled yet. This goes on, and pgvigil list shows its state",
+				"this goes on: pgvigil list shows its state")
 		}
 	}
 }

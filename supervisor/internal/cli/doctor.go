@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -101,25 +102,17 @@ func (a *App) runDoctor(ctx context.Context) ([]doctor.Finding, error) {
 
 // writeFindings writes the findings, grouped by topic.
 func writeFindings(w io.Writer, all []doctor.Finding, colour bool) error {
-	topic := ""
-	for _, f := range all {
-		if f.Topic != topic {
-			topic = f.Topic
-			if _, err := fmt.Fprintf(w, "\n%s\n", topic); err != nil {
-				return wrapOutput(err)
-			}
+	var text strings.Builder
+	for i, f := range all {
+		if i == 0 || f.Topic != all[i-1].Topic {
+			fmt.Fprintf(&text, "\n%s\n", f.Topic)
 		}
-		if _, err := fmt.Fprintf(w, "  %s %s\n", formatSeverity(f.Severity, colour), makePrintable(f.Found)); err != nil {
-			return wrapOutput(err)
-		}
-		if f.Change == "" {
-			continue
-		}
-		if _, err := fmt.Fprintf(w, "          ⇒ %s\n", makePrintable(f.Change)); err != nil {
-			return wrapOutput(err)
+		fmt.Fprintf(&text, "  %s %s\n", formatSeverity(f.Severity, colour), makePrintable(f.Found))
+		if f.Change != "" {
+			fmt.Fprintf(&text, "          ⇒ %s\n", makePrintable(f.Change))
 		}
 	}
-	return nil
+	return printf(w, "%s", text.String())
 }
 
 // formatSeverity formats a severity, padded so that the findings are aligned.

@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"io"
 	"net/url"
 
 	"github.com/spf13/cobra"
@@ -41,8 +40,7 @@ also when the host of the old primary is gone.`,
 		if done, err := f.writeStructured(a.Out, e); done {
 			return err
 		}
-		_, err = io.WriteString(a.Out, makeLinesPrintable(e.String()))
-		return wrapOutput(err)
+		return printf(a.Out, "%s", makeLinesPrintable(e.String()))
 	}
 	return c
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
@@ -52,8 +53,7 @@ supervisor again, the member joins the cluster again.`,
 		if !answer.Forgotten {
 			text = "%s can be removed; nothing was changed\n"
 		}
-		_, err = fmt.Fprintf(a.Out, text, makePrintable(answer.Member))
-		return wrapOutput(err)
+		return printf(a.Out, text, makePrintable(answer.Member))
 	}
 	return c
 }
@@ -65,8 +65,6 @@ const silenceTimeout = 20 * time.Second
 // forgetMember sends the request. While the request is refused and the supervisor of the member
 // does not answer, it sends the request again.
 func (a *App) forgetMember(ctx context.Context, c *rest.Client, name string, q url.Values) (out api.Forgotten, err error) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for began, told := time.Now(), false; ; {
 		err = c.Send(ctx, http.MethodDelete, "/v1/members?"+q.Encode(), nil, &out)
 		if codeOf(err) != ExitRefused || time.Since(began) > silenceTimeout || !told && c.Answers(ctx, name) {
@@ -76,10 +74,8 @@ func (a *App) forgetMember(ctx context.Context, c *rest.Client, name string, q u
 			fmt.Fprintf(a.Err, "waiting until the cluster does not need %s any more\n", makePrintable(name))
 		}
 		told = true
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, time.Second) {
 			return out, err
-		case <-tick.C:
 		}
 	}
 }

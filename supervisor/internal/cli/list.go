@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
@@ -96,16 +98,12 @@ func (a *App) watchCluster(ctx context.Context, client *rest.Client, f *format, 
 	if interval < 100*time.Millisecond {
 		return usageErrorf("interval %s: must be at least 100ms", interval)
 	}
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
 	for {
 		if err := a.showOnce(ctx, client, f); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, interval) {
 			return nil
-		case <-tick.C:
 		}
 	}
 }
@@ -125,15 +123,13 @@ func (a *App) showOnce(ctx context.Context, client *rest.Client, f *format) erro
 	if err := a.showCluster(&page, s, f); err != nil {
 		return err
 	}
-	if a.OutTerminal && (f.value == "table" || f.value == "wide") {
-		_, err = fmt.Fprint(a.Out, "\x1b[H\x1b[2J", page.String())
-		return wrapOutput(err)
+	switch {
+	case f.value != "table" && f.value != "wide":
+		return printf(a.Out, "%s", page.String())
+	case a.OutTerminal:
+		return printf(a.Out, "\x1b[H\x1b[2J%s", page.String())
 	}
-	if f.value == "table" || f.value == "wide" {
-		page.WriteString("\n")
-	}
-	_, err = io.WriteString(a.Out, page.String())
-	return wrapOutput(err)
+	return printf(a.Out, "%s\n", page.String())
 }
 
 // showCluster writes the cluster in the chosen format.
@@ -141,43 +137,28 @@ func (a *App) showCluster(w io.Writer, s *api.Status, f *format) error {
 	if done, err := f.writeStructured(w, s); done {
 		return err
 	}
-	for _, line := range headerLines(s) {
-		if _, err := fmt.Fprintln(w, makePrintable(line)); err != nil {
-			return wrapOutput(err)
-		}
-	}
 	t := memberTable(s, f.value == "wide")
 	t.colour = a.useColour()
-	if err := t.write(w); err != nil {
-		return err
-	}
+	var quorum []string
 	if line := quorumLine(s); line != "" {
-		if _, err := fmt.Fprintf(w, "\n%s\n", makePrintable(line)); err != nil {
-			return wrapOutput(err)
-		}
+		quorum = []string{"", line}
 	}
-	for _, text := range slices.Concat(clusterProblems(s), memberMessages(s), hostWarnings(s), pluginProblems(s), routersOfOthers(s)) {
-		if _, err := fmt.Fprintln(w, makePrintable(text)); err != nil {
-			return wrapOutput(err)
-		}
-	}
-	return writePlainText(w, s)
+	below := slices.Concat(quorum, clusterProblems(s), memberMessages(s), hostWarnings(s), pluginProblems(s), routersOfOthers(s), plainTextWarnings(s))
+	return cmp.Or(printLines(w, headerLines(s)...), t.write(w), printLines(w, below...))
 }
 
-// writePlainText says which services of the member that responds are not protected by TLS.
-func writePlainText(w io.Writer, s *api.Status) error {
+// plainTextWarnings says which services of the member that responds are not protected by TLS.
+func plainTextWarnings(s *api.Status) []string {
 	if len(s.Self.PlainText) == 0 {
 		return nil
 	}
-	name := makePrintable(s.Self.Name)
-	text := name + " uses no certificates for " + makePrintable(phrase.Join(s.Self.PlainText, "and")) +
-		": everybody on the network can read and change the traffic (docs/configuration.md, certificates)\n"
+	lines := []string{s.Self.Name + " uses no certificates for " + phrase.Join(s.Self.PlainText, "and") +
+		": everybody on the network can read and change the traffic (docs/configuration.md, certificates)"}
 	if sendsPlainPassword(s) {
-		text += name + ": a false server can ask this version of PostgreSQL for the password of the replication role " +
-			"(docs/configuration.md, logins of the members)\n"
+		lines = append(lines, s.Self.Name+": a false server can ask this version of PostgreSQL for the password of the replication role "+
+			"(docs/configuration.md, logins of the members)")
 	}
-	_, err := io.WriteString(w, text)
-	return wrapOutput(err)
+	return lines
 }
 
 // sendsPlainPassword reports whether the PostgreSQL of the member that responds sends its password

@@ -73,11 +73,8 @@ func (a *App) tellNagios(state nagiosState, text, figures string) error {
 	if figures != "" {
 		line += " | " + figures
 	}
-	if _, err := fmt.Fprintln(a.Out, line); err != nil {
-		return wrapOutput(err)
-	}
-	if state == nagiosOK {
-		return nil
+	if err := printLines(a.Out, line); err != nil || state == nagiosOK {
+		return err
 	}
 	return silentExit(int(state))
 }

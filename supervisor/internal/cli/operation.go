@@ -4,13 +4,16 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
@@ -99,11 +102,10 @@ func (a *App) runOperation(
 		return a.showScheduled(op, o.format)
 	}
 	if !o.wait {
-		if done, err := o.format.writeStructured(a.Out, op); err != nil || done {
+		if done, err := o.format.writeStructured(a.Out, op); done {
 			return err
 		}
-		_, err := fmt.Fprintf(a.Out, "%s accepted, operation %s\n", op.Kind, op.ID)
-		return wrapOutput(err)
+		return printf(a.Out, "%s accepted, operation %s\n", op.Kind, op.ID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
@@ -126,26 +128,23 @@ type waiter struct {
 }
 
 func (w *waiter) waitForEnd(ctx context.Context) error {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	for {
 		if done, err := w.pollOnce(ctx); done {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			if ctx.Err() == context.DeadlineExceeded {
-				return codedErrorf(
-					ExitTimeout,
-					"%s %s has not ended yet. It goes on, and pgvigil list shows its state",
-					w.operation.Kind,
-					w.operation.ID,
-				)
-			}
-			return codedErrorf(ExitError, "interrupted, but %s %s goes on", w.operation.Kind, w.operation.ID)
-		case <-tick.C:
+		if !sleep.WithContext(ctx, pollInterval) {
+			name := w.operation.Kind + " " + w.operation.ID
+			return stoppedWaiting(ctx, name+" has not ended yet. It goes on, and pgvigil list shows its state", name+" goes on")
 		}
 	}
+}
+
+// stoppedWaiting returns the error of a command whose context has ended: a timeout, or an interruption.
+func stoppedWaiting(ctx context.Context, timeout, goesOn string) error {
+	if ctx.Err() == context.DeadlineExceeded {
+		return codedErrorf(ExitTimeout, "%s", timeout)
+	}
+	return errors.New("interrupted, but " + goesOn)
 }
 
 // pollOnce asks for the status once and prints what has changed. It reports whether the operation
@@ -202,10 +201,8 @@ func (w *waiter) checkEnded(op *api.Operation) (bool, error) {
 	if err != nil || done {
 		return true, err
 	}
-	if _, err := fmt.Fprintf(w.app.Out, "%s (%.2f s)\n", makePrintable(text), time.Since(w.start).Seconds()); err != nil {
-		return true, wrapOutput(err)
-	}
-	return true, w.app.showHandover(op.Handover)
+	err = printf(w.app.Out, "%s (%.2f s)\n", makePrintable(text), time.Since(w.start).Seconds())
+	return true, cmp.Or(err, w.app.showHandover(op.Handover))
 }
 
 // describeReplacement names the operation that replaced another operation.

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
@@ -98,7 +98,7 @@ func (a *App) showOperationCommand() *cobra.Command {
 }
 
 func (a *App) showOperation(op *api.Operation, f *format) error {
-	if done, err := f.writeStructured(a.Out, op); err != nil || done {
+	if done, err := f.writeStructured(a.Out, op); done {
 		return err
 	}
 	lines := []string{"Operation: " + op.Description, "State:     " + op.State, "Requested: " + formatTime(op.At)}
@@ -118,13 +118,7 @@ func (a *App) showOperation(op *api.Operation, f *format) error {
 	if op.Result != "" {
 		lines = append(lines, "Result:    "+op.Result)
 	}
-	for i := range lines {
-		lines[i] = makePrintable(lines[i])
-	}
-	if _, err := fmt.Fprintln(a.Out, strings.Join(lines, "\n")); err != nil {
-		return wrapOutput(err)
-	}
-	return a.showHandover(op.Handover)
+	return cmp.Or(printLines(a.Out, lines...), a.showHandover(op.Handover))
 }
 
 func (a *App) cancelByIDCommand() *cobra.Command {
@@ -150,8 +144,7 @@ func (a *App) cancelOperation(ctx context.Context, query string) error {
 	if op == nil {
 		return codedErrorf(ExitError, "the supervisor has cancelled an operation, but its answer does not name the operation")
 	}
-	_, err = fmt.Fprintln(a.Out, makePrintable(fmt.Sprintf("%s %s: %s", op.Kind, op.ID, op.Result)))
-	return wrapOutput(err)
+	return printLines(a.Out, fmt.Sprintf("%s %s: %s", op.Kind, op.ID, op.Result))
 }
 
 func (a *App) waitOperationCommand() *cobra.Command {
@@ -183,8 +176,6 @@ ended in time.`,
 
 // awaitOperation returns an operation when it has ended. It goes on while no supervisor answers.
 func (a *App) awaitOperation(ctx context.Context, id string) (*api.Operation, error) {
-	tick := time.NewTicker(5 * pollInterval)
-	defer tick.Stop()
 	for known := false; ; {
 		_, list, err := a.fetchOperations(ctx)
 		switch {
@@ -197,13 +188,8 @@ func (a *App) awaitOperation(ctx context.Context, id string) (*api.Operation, er
 		case !known && ctx.Err() == nil:
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
-			if ctx.Err() != context.DeadlineExceeded {
-				return nil, codedErrorf(ExitError, "interrupted, but operation %s goes on", id)
-			}
-			return nil, codedErrorf(ExitTimeout, "operation %s has not ended yet. It goes on", id)
-		case <-tick.C:
+		if !sleep.WithContext(ctx, 5*pollInterval) {
+			return nil, stoppedWaiting(ctx, "operation "+id+" has not ended yet. It goes on", "operation "+id+" goes on")
 		}
 	}
 }

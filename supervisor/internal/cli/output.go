@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"sigs.k8s.io/yaml"
@@ -83,6 +84,21 @@ func wrapOutput(err error) error {
 // useColour reports whether to write colours to Out.
 func (a *App) useColour() bool {
 	return a.OutTerminal && a.Getenv("NO_COLOR") == "" && a.Getenv("TERM") != "dumb"
+}
+
+// printf writes data.
+func printf(w io.Writer, format string, args ...any) error {
+	_, err := fmt.Fprintf(w, format, args...)
+	return wrapOutput(err)
+}
+
+// printLines writes lines that may contain text from other hosts: see makePrintable.
+func printLines(w io.Writer, lines ...string) error {
+	var text strings.Builder
+	for _, line := range lines {
+		text.WriteString(makePrintable(line) + "\n")
+	}
+	return printf(w, "%s", text.String())
 }
 
 // say prints a message that may contain text of other programs.

@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"fmt"
 	"net/http"
 
 	"github.com/spf13/cobra"
@@ -37,16 +36,14 @@ func (a *App) pauseOrResume(pause bool, c *cobra.Command) *cobra.Command {
 		}
 		if s.Cluster.Paused == pause {
 			text := map[bool]string{true: "cluster %s is already paused\n", false: "cluster %s is not paused\n"}[pause]
-			_, err := fmt.Fprintf(a.Out, text, s.Cluster.Name)
-			return wrapOutput(err)
+			return printf(a.Out, text, s.Cluster.Name)
 		}
 		var answer struct{}
 		if err := client.Send(c.Context(), http.MethodPatch, "/config", map[string]bool{"pause": pause}, &answer); err != nil {
 			return err
 		}
 		text := map[bool]string{true: "cluster %s is now paused\n", false: "cluster %s is not paused any more\n"}[pause]
-		_, err = fmt.Fprintf(a.Out, text, s.Cluster.Name)
-		return wrapOutput(err)
+		return printf(a.Out, text, s.Cluster.Name)
 	}
 	return c
 }

@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -81,8 +80,7 @@ func (r *renderer) newCommand(name, short string, text productText) *cobra.Comma
 				fmt.Fprintf(r.app.Err, "pgvigil: %s: %s\n", misfit.Found, misfit.Change)
 			}
 		}
-		_, err = io.WriteString(r.app.Out, out)
-		return wrapOutput(err)
+		return printf(r.app.Out, "%s", out)
 	}}
 }
 

@@ -122,11 +122,10 @@ func (a *App) confirmRestart(before *api.Status, plan *restartPlan, f restartOpt
 func (a *App) showNothingToRestart(f *format) error {
 	const why = "no setting waits for a restart"
 	plan := api.RestartPlan{APIVersion: api.Version, Blocker: why, Steps: []api.RestartStep{}}
-	if done, err := f.writeStructured(a.Out, plan); err != nil || done {
+	if done, err := f.writeStructured(a.Out, plan); done {
 		return err
 	}
-	_, err := fmt.Fprintln(a.Out, why)
-	return wrapOutput(err)
+	return printLines(a.Out, why)
 }
 
 func (f restartOptions) body() map[string]any {
@@ -213,12 +212,13 @@ func fetchRestartPlan(ctx context.Context, c *rest.Client, f restartOptions) (*r
 // showRestartPlan prints what a restart would do. If the restart is not possible, it returns an
 // error.
 func (a *App) showRestartPlan(p *restartPlan, before *api.Status, f *format) error {
-	if done, err := f.writeStructured(a.Out, p.RestartPlan); err != nil || done {
+	if done, err := f.writeStructured(a.Out, p.RestartPlan); done {
 		return err
 	}
 	if !p.Possible {
 		return codedErrorf(ExitRefused, "a restart is not possible: %s", p.Blocker)
 	}
+	var lines []string
 	for i, s := range p.Steps {
 		text := fmt.Sprintf("%d. PostgreSQL of %s restarts", i+1, s.Member)
 		switch {
@@ -227,14 +227,10 @@ func (a *App) showRestartPlan(p *restartPlan, before *api.Status, f *format) err
 		case s.Member == before.Cluster.Leader:
 			text += ", and there is no primary until it is back"
 		}
-		if _, err := fmt.Fprintln(a.Out, makePrintable(text)); err != nil {
-			return wrapOutput(err)
-		}
+		lines = append(lines, text)
 	}
 	for _, h := range p.Hindrances {
-		if _, err := fmt.Fprintln(a.Out, makePrintable(before.Cluster.Leader+": "+h.What)); err != nil {
-			return wrapOutput(err)
-		}
+		lines = append(lines, before.Cluster.Leader+": "+h.What)
 	}
-	return nil
+	return printLines(a.Out, lines...)
 }

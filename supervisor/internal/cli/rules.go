@@ -27,8 +27,7 @@ supervisor follows the first rule whose conditions hold.`,
 	markdown := c.Flags().Bool("markdown", false, "the same as --output markdown")
 	c.RunE = func(*cobra.Command, []string) error {
 		if *markdown || f.value == "markdown" {
-			_, err := io.WriteString(a.Out, core.RulesMarkdown())
-			return wrapOutput(err)
+			return printf(a.Out, "%s", core.RulesMarkdown())
 		}
 		rules := api.RuleTable()
 		if done, err := f.writeStructured(a.Out, rules); done {
@@ -57,8 +56,7 @@ func writeRules(w io.Writer, rules api.Rules) error {
 			)
 		}
 	}
-	_, err := io.WriteString(w, b.String())
-	return wrapOutput(err)
+	return printf(w, "%s", b.String())
 }
 
 func joinConditions(conditions []string, none string) string {

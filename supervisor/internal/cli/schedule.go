@@ -71,10 +71,9 @@ func askWhen(question string, at time.Time) string {
 
 // showScheduled prints an operation that was scheduled.
 func (a *App) showScheduled(op *api.Operation, f *format) error {
-	if done, err := f.writeStructured(a.Out, op); err != nil || done {
+	if done, err := f.writeStructured(a.Out, op); done {
 		return err
 	}
 	text := fmt.Sprintf("%s scheduled for %s, operation %s", op.Kind, op.ScheduledAt, op.ID)
-	_, err := fmt.Fprintln(a.Out, makePrintable(text))
-	return wrapOutput(err)
+	return printLines(a.Out, text)
 }

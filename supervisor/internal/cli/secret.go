@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/secretfile"
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/rotation"
@@ -177,10 +178,8 @@ func (a *App) awaitRotation(ctx context.Context, h *rotation.LocalHost) error {
 			}
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, 200*time.Millisecond) {
 			return codedErrorf(ExitTimeout, "the rotation goes on")
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
@@ -63,36 +65,27 @@ func (a *App) fetchSettings(ctx context.Context) (*rest.Client, *api.Settings, e
 // writeParameters writes the parameters in force, and which members use others.
 func (a *App) writeParameters(s *api.Settings) error {
 	if len(s.Parameters) == 0 {
-		_, err := fmt.Fprintln(a.Out, "no parameters are set for the whole cluster")
-		return wrapOutput(err)
+		return printLines(a.Out, "no parameters are set for the whole cluster")
 	}
 	t := &table{head: []string{"Parameter", "Value"}, colour: a.useColour()}
 	for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
 		t.addRow(name, s.Parameters[name])
 	}
-	if err := t.write(a.Out); err != nil {
-		return err
-	}
-	return a.writeExceptions(s)
+	return cmp.Or(t.write(a.Out), a.writeExceptions(s))
 }
 
 // writeExceptions writes which members do not use the parameters in force.
 func (a *App) writeExceptions(s *api.Settings) error {
+	var lines []string
 	for _, m := range s.Members {
-		var text string
 		switch {
 		case m.Revision != s.Revision:
-			text = fmt.Sprintf("%s does not use revision %d yet\n", m.Name, s.Revision)
+			lines = append(lines, fmt.Sprintf("%s does not use revision %d yet", m.Name, s.Revision))
 		case len(m.Own) > 0:
-			text = m.Name + ": " + ownParametersText(m.Own) + "\n"
-		default:
-			continue
-		}
-		if _, err := fmt.Fprint(a.Out, makeLinesPrintable(text)); err != nil {
-			return wrapOutput(err)
+			lines = append(lines, m.Name+": "+ownParametersText(m.Own))
 		}
 	}
-	return nil
+	return printLines(a.Out, lines...)
 }
 
 // ownParametersText says that a member uses its own values of parameters.
@@ -236,20 +229,15 @@ func (a *App) changeSettings(ctx context.Context, client *rest.Client, before *a
 	}
 	switch {
 	case r.State != "pending":
-		_, err := fmt.Fprintln(a.Out, "nothing to change")
-		return wrapOutput(err)
+		return printLines(a.Out, "nothing to change")
 	case change.DryRun:
-		_, err := fmt.Fprintln(a.Out, "PostgreSQL accepts these settings; nothing was changed")
-		return wrapOutput(err)
+		return printLines(a.Out, "PostgreSQL accepts these settings; nothing was changed")
 	}
 	now, err := awaitSettings(ctx, client, r)
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintf(a.Out, "revision %d is in force\n", r.Number); err != nil {
-		return wrapOutput(err)
-	}
-	return a.writeExceptions(now)
+	return cmp.Or(printf(a.Out, "revision %d is in force\n", r.Number), a.writeExceptions(now))
 }
 
 // writeSettingsChange waits until the members use a change, and writes the new revision as JSON or
@@ -277,8 +265,6 @@ const (
 func awaitSettings(ctx context.Context, client *rest.Client, r api.SettingsRevision) (*api.Settings, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	var checked time.Time
 	for {
 		var s api.Settings
@@ -298,39 +284,29 @@ func awaitSettings(ctx context.Context, client *rest.Client, r api.SettingsRevis
 		if !checked.IsZero() && (!slices.ContainsFunc(s.Members, isLate) || time.Since(checked) > useTimeout) {
 			return &s, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, pollInterval) {
 			return nil, codedErrorf(ExitTimeout, "the members are still checking revision %d: see pgvigil settings history", r.Number)
-		case <-tick.C:
 		}
 	}
 }
 
 // writeDifference writes the parameters that differ, as diff does.
 func writeDifference(w io.Writer, before, after map[string]string) error {
-	all := maps.Clone(before)
-	if all == nil {
-		all = map[string]string{}
-	}
+	all := map[string]string{}
+	maps.Copy(all, before)
 	maps.Copy(all, after)
+	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		was, had := before[name]
 		is, has := after[name]
-		if had == has && was == is {
-			continue
+		if had && (!has || was != is) {
+			lines = append(lines, "- "+name+" = "+makePrintable(was))
 		}
-		var lines string
-		if had {
-			lines = "- " + name + " = " + makePrintable(was) + "\n"
-		}
-		if has {
-			lines += "+ " + name + " = " + makePrintable(is) + "\n"
-		}
-		if _, err := fmt.Fprint(w, makeLinesPrintable(lines)); err != nil {
-			return wrapOutput(err)
+		if has && (!had || was != is) {
+			lines = append(lines, "+ "+name+" = "+makePrintable(is))
 		}
 	}
-	return nil
+	return printLines(w, lines...)
 }
 
 func (a *App) settingsHistoryCommand() *cobra.Command {

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -206,8 +207,7 @@ func (r *setupRun) writeFiles(ctx context.Context) (err error) {
 		return r.applyNew(ctx, stage)
 	}
 	if r.dryRun {
-		_, err := r.app.Out.Write(r.plan.HCL())
-		return wrapOutput(err)
+		return printf(r.app.Out, "%s", r.plan.HCL())
 	}
 	if err := r.confirmWrite(ctx); err != nil {
 		return err
@@ -270,13 +270,12 @@ func (r *setupRun) reportFiles(files []setup.File) error {
 		}
 		t.addRow(f.Path, f.Mode, f.Owner, state)
 	}
-	if err := t.write(r.app.Out); err != nil {
-		return err
+	return cmp.Or(t.write(r.app.Out), printf(r.app.Out, "%s", describeSteps(next)))
+}
+
+func describeSteps(steps []setup.Step) (text string) {
+	for _, s := range steps {
+		text += fmt.Sprintf("\n%s:\n  %s\n", s.What, strings.Join(s.Commands, "\n  "))
 	}
-	for _, s := range next {
-		if _, err := fmt.Fprintf(r.app.Out, "\n%s:\n  %s\n", s.What, strings.Join(s.Commands, "\n  ")); err != nil {
-			return wrapOutput(err)
-		}
-	}
-	return nil
+	return text
 }

@@ -106,9 +106,7 @@ func (r *setupRun) runPlan(ctx context.Context, plan *provision.Plan, progress i
 func (o outcome) writeEnd(w io.Writer, site provision.Site) {
 	fmt.Fprintf(w, "\n%s\n", o.State)
 	fmt.Fprintf(w, "%s list shows the other members, settings that PostgreSQL has refused, and pending restarts.\n", site.Instance.Command())
-	for _, s := range o.Next {
-		fmt.Fprintf(w, "\n%s:\n  %s\n", s.What, strings.Join(s.Commands, "\n  "))
-	}
+	fmt.Fprint(w, describeSteps(o.Next))
 	fmt.Fprintf(w, "\nApplications connect with a role that you create on the primary:\n  writes  %s\n  reads   %s\n",
 		o.Connect.Writes, o.Connect.Reads)
 	if o.Connect.Pooled != "" {

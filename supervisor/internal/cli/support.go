@@ -65,8 +65,7 @@ the archive on, or use --no-logs.`,
 		if err := s.WriteFile(path, name, now); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(a.Out, "%s\n%s\n%s", path, makeLinesPrintable(s.Contents()), support.Advice)
-		return wrapOutput(err)
+		return printf(a.Out, "%s\n%s\n%s", path, makeLinesPrintable(s.Contents()), support.Advice)
 	}
 	return c
 }

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -30,28 +31,18 @@ func (a *App) showHandover(h *api.Handover) error {
 			t.addRow(s.Name, formatMilliseconds(s.Seconds), clientsDuringStage[s.Name])
 		}
 	}
-	if err := t.write(a.Out); err != nil {
-		return err
-	}
-	return a.showGap(h)
+	return cmp.Or(t.write(a.Out), printLines(a.Out, describeGap(h)))
 }
 
-func (a *App) showGap(h *api.Handover) error {
-	var text string
-	switch {
-	case h.GapSeconds == nil:
-		text = "the new leader does not accept writes yet; pgvigil list shows its state"
-	case h.WaitSeconds == nil:
-		text = "no primary for " + formatMilliseconds(*h.GapSeconds)
-	default:
-		text = fmt.Sprintf(
-			"no primary for %s; clients of poolers waited for %s",
-			formatMilliseconds(*h.GapSeconds),
-			formatMilliseconds(*h.WaitSeconds),
-		)
+func describeGap(h *api.Handover) string {
+	if h.GapSeconds == nil {
+		return "the new leader does not accept writes yet; pgvigil list shows its state"
 	}
-	_, err := fmt.Fprintln(a.Out, text)
-	return wrapOutput(err)
+	text := "no primary for " + formatMilliseconds(*h.GapSeconds)
+	if h.WaitSeconds != nil {
+		text += "; clients of poolers waited for " + formatMilliseconds(*h.WaitSeconds)
+	}
+	return text
 }
 
 func formatMilliseconds(seconds float64) string { return fmt.Sprintf("%.0f ms", seconds*1000) }
@@ -63,14 +54,13 @@ func (a *App) showForecast(ctx context.Context, c *rest.Client, before *api.Stat
 	if err != nil {
 		return err
 	}
-	if done, err := f.writeStructured(a.Out, *out); err != nil || done {
+	if done, err := f.writeStructured(a.Out, *out); done {
 		return err
 	}
 	if !out.Possible {
 		return codedErrorf(ExitRefused, "a switchover from %s is not possible: %s", out.Leader, out.Blocker)
 	}
-	_, err = fmt.Fprintln(a.Out, makeLinesPrintable(strings.Join(describeForecast(out), "\n")))
-	return wrapOutput(err)
+	return printf(a.Out, "%s\n", makeLinesPrintable(strings.Join(describeForecast(out), "\n")))
 }
 
 // fetchForecast asks the leader what a switchover would do.

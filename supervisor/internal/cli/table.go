@@ -59,19 +59,16 @@ func makeLinesPrintable(s string) string {
 
 func (t *table) write(w io.Writer) error {
 	widths := t.columnWidths()
-	if err := t.writeLine(w, t.head, widths, bold); err != nil {
-		return err
-	}
+	var text strings.Builder
+	text.WriteString(t.formatLine(t.head, widths, bold))
 	for i, row := range t.rows {
 		escape := ""
 		if t.rowColour != nil {
 			escape = t.rowColour(i)
 		}
-		if err := t.writeLine(w, row, widths, escape); err != nil {
-			return err
-		}
+		text.WriteString(t.formatLine(row, widths, escape))
 	}
-	return nil
+	return printf(w, "%s", text.String())
 }
 
 // columnWidths returns the widths of the columns, and -1 for a column that is left out.
@@ -88,7 +85,7 @@ func (t *table) columnWidths() []int {
 	return widths
 }
 
-func (t *table) writeLine(w io.Writer, cells []string, widths []int, escape string) error {
+func (t *table) formatLine(cells []string, widths []int, escape string) string {
 	var parts []string
 	for i, cell := range cells {
 		if widths[i] < 0 {
@@ -105,8 +102,7 @@ func (t *table) writeLine(w io.Writer, cells []string, widths []int, escape stri
 	if t.colour && escape != "" {
 		text = escape + text + plain
 	}
-	_, err := fmt.Fprintln(w, text)
-	return wrapOutput(err)
+	return text + "\n"
 }
 
 // formatSize formats a number of bytes for people: "0", "512 B", "16.0 MB".

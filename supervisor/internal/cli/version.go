@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"fmt"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -21,8 +20,7 @@ func (a *App) versionCommand() *cobra.Command {
 		if done, err := f.writeStructured(a.Out, v); done {
 			return err
 		}
-		_, err := fmt.Fprintf(a.Out, "pgvigil %s (%s, %s)\n", v.Version, v.Go, v.Platform)
-		return wrapOutput(err)
+		return printf(a.Out, "pgvigil %s (%s, %s)\n", v.Version, v.Go, v.Platform)
 	}
 	return c
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
@@ -60,8 +61,6 @@ func (a *App) watchEvents(ctx context.Context, f *format, since cluster.Epoch) e
 	if err != nil {
 		return err
 	}
-	tick := time.NewTicker(eventsInterval)
-	defer tick.Stop()
 	w, printed, failed := rest.NewWatcher(client), map[events.ID]bool{}, false
 	for {
 		s, clients, err := w.FindMembers(ctx)
@@ -82,10 +81,8 @@ func (a *App) watchEvents(ctx context.Context, f *format, since cluster.Epoch) e
 			}
 		}
 		failed = err != nil
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, eventsInterval) {
 			return nil
-		case <-tick.C:
 		}
 	}
 }
@@ -94,6 +91,5 @@ func (a *App) printEvent(f *format, e api.Event) error {
 	if done, err := f.writeStructured(a.Out, e); done {
 		return err
 	}
-	_, err := fmt.Fprintf(a.Out, "%s  epoch %d  %s\n", e.At.UTC().Format("2006-01-02 15:04:05.000Z"), e.Epoch, makePrintable(e.Text))
-	return wrapOutput(err)
+	return printf(a.Out, "%s  epoch %d  %s\n", e.At.UTC().Format("2006-01-02 15:04:05.000Z"), e.Epoch, makePrintable(e.Text))
 }

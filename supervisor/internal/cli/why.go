@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -45,7 +46,7 @@ A table shows the latest decisions. pgvigil rules prints all rules.`,
 		if done, err := f.writeStructured(a.Out, w); done {
 			return err
 		}
-		return a.writeWhy(a.Out, w)
+		return cmp.Or(printf(a.Out, "%s", describeDecision(w)), a.writeRecent(a.Out, w.Recent))
 	}
 	a.completeMembers(c, "member")
 	return c
@@ -61,13 +62,6 @@ func (a *App) clientOfMember(c *cobra.Command, client *rest.Client, name string)
 		return nil, err
 	}
 	return client.ForEndpoint(rest.FindMember(s, name).API)
-}
-
-func (a *App) writeWhy(w io.Writer, why api.Why) error {
-	if _, err := io.WriteString(w, describeDecision(why)); err != nil {
-		return wrapOutput(err)
-	}
-	return a.writeRecent(w, why.Recent)
 }
 
 // describeDecision says which rule a member follows now, with its conditions and the plan.
@@ -99,9 +93,6 @@ func (a *App) writeRecent(w io.Writer, recent []api.Decision) error {
 	if len(recent) == 0 {
 		return nil
 	}
-	if _, err := fmt.Fprintln(w); err != nil {
-		return wrapOutput(err)
-	}
 	t := &table{
 		head:   []string{"When", "Epoch", "Rule", "Plan", "Why"},
 		right:  map[string]bool{"Epoch": true},
@@ -110,7 +101,7 @@ func (a *App) writeRecent(w io.Writer, recent []api.Decision) error {
 	for _, d := range recent {
 		t.addRow(formatTime(d.At), fmt.Sprint(d.Epoch), d.Rule, formatPlan(d.Plan), d.Sentence)
 	}
-	return t.write(w)
+	return cmp.Or(printLines(w, ""), t.write(w))
 }
 
 func formatPlan(plan []string) string {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
@@ -45,10 +46,8 @@ func AwaitMember(ctx context.Context, site Site, ask func(context.Context) (*api
 			return name + " does not work yet.", failure.Timeout.Errorf("%[1]s why and %[1]s doctor say what %s waits for",
 				site.Instance.Command(), name)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, 200*time.Millisecond) {
 			return "", ctx.Err()
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

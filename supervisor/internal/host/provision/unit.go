@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sockets"
 )
 
@@ -165,10 +166,8 @@ func RestartSupervisor(ctx context.Context, unit string) error {
 		return err
 	}
 	for mainPID() == old || Systemctl(ctx, "is-active", "--quiet", unit) != nil {
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, 100*time.Millisecond) {
 			return fmt.Errorf("no new supervisor runs (see journalctl -u %s): %w", unit, ctx.Err())
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 	return clearMarks(unit)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 )
 
@@ -154,10 +155,8 @@ func (r Rotation) await(ctx context.Context, check func(context.Context) error) 
 			reported = reason
 			r.Report("waiting: " + reason)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, pollInterval) {
 			return cmp.Or(context.Cause(ctx), err)
-		case <-time.After(pollInterval):
 		}
 	}
 }
