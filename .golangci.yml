@@ -154,6 +154,7 @@ linters:
             - github.com/pgvigil/pgvigil/supervisor/internal/text/phrase
             - github.com/pgvigil/pgvigil/supervisor/internal/host/platform
             - github.com/pgvigil/pgvigil/supervisor/internal/report/failure
+            - github.com/pgvigil/pgvigil/supervisor/internal/host/account
         patroni: # turns values into text; package cli asks the running servers
           files: ["**/supervisor/internal/config/patroni/*.go", "!$test"]
           list-mode: lax

@@ -189,8 +189,8 @@ func (r *importRun) report(ctx context.Context, result patroni.Result, dir strin
 		fmt.Fprintf(w, "%s\n\n", patroni.DynamicWarning)
 	}
 	paths := []string{dir}
-	if more, _ := filepath.Glob(filepath.Join(r.dir, "conf.d/*.hcl")); len(more) > 0 && dir != r.dir {
-		paths = append(paths, filepath.Join(r.dir, "conf.d"))
+	if dir != r.dir {
+		paths = append(paths, (&setup.Plan{Dir: r.dir}).MoreFiles()...)
 	}
 	diags := blocks.Validate(ctx, !r.noPlugins, paths...)
 	var text strings.Builder

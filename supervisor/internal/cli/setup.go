@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
+	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
@@ -94,7 +95,10 @@ func (r *setupRun) run(ctx context.Context, answers map[string]string) error {
 		if len(answers) == 0 {
 			return r.applyPresent(ctx)
 		}
-		r.interview.KeepPresentPaths()
+		// The data directory is no longer empty, and a newer PostgreSQL may be installed.
+		if cfg, _ := config.Load(r.plan.Dir); cfg != nil {
+			r.interview.PresentPGBin, r.interview.PresentDataDir = blocks.Postgres(cfg).BinDir, cfg.Server.DataDir
+		}
 	}
 	host, err := setup.InspectHost(ctx, r.app.platform())
 	if err != nil {
@@ -102,9 +106,6 @@ func (r *setupRun) run(ctx context.Context, answers map[string]string) error {
 	}
 	r.interview.Host, r.plan.SocketDir = host, host.SocketDir
 	if err := r.interview.Run(ctx); err != nil {
-		if errors.As(err, new(setup.AnswerError)) {
-			return usageErrorf("%w", err)
-		}
 		return err
 	}
 	return r.writeFiles(ctx)

@@ -44,7 +44,7 @@ func (a Account) MakeDir(dir string) error {
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("directory: %w", err)
 	}
-	if info, err := os.Stat(dir); os.Geteuid() != 0 || err == nil && ownerOf(info) == a.UID {
+	if info, err := os.Stat(dir); os.Geteuid() != 0 || err == nil && OwnerOf(info) == a.UID {
 		return err
 	}
 	if by := a.replaceableParent(dir); by != "" {
@@ -73,7 +73,7 @@ func (a Account) takeOwnership(dir string) error {
 	if err != nil {
 		return fmt.Errorf("directory: %w", err)
 	}
-	if names, _ := d.Readdirnames(1); ownerOf(info) != 0 || len(names) > 0 {
+	if names, _ := d.Readdirnames(1); OwnerOf(info) != 0 || len(names) > 0 {
 		return fmt.Errorf(
 			"directory %s does not belong to user %s, and others may need it: choose a directory that only pgvigil uses, "+
 				"and give that one to %[2]s",
@@ -102,8 +102,8 @@ func (a Account) replaceableParent(path string) string {
 	return ""
 }
 
-// ownerOf returns the user id of a file's owner, or -1 if the system does not tell it.
-func ownerOf(info fs.FileInfo) int {
+// OwnerOf returns the user id of a file's owner, or -1 if the system does not tell it.
+func OwnerOf(info fs.FileInfo) int {
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {
 		return int(st.Uid)
 	}
@@ -122,7 +122,7 @@ func (a Account) mayReplace(parent, path string) bool {
 	}) == nil
 	in, err := os.Stat(parent)
 	there, missing := os.Lstat(path)
-	own := missing != nil || ownerOf(there) == a.UID
+	own := missing != nil || OwnerOf(there) == a.UID
 	return writable && (err != nil || in.Mode()&fs.ModeSticky == 0 || own)
 }
 

@@ -78,7 +78,7 @@ func TestUsersDirectories(t *testing.T) {
 				return
 			}
 			info, statErr := os.Stat(dir)
-			if err != nil || statErr != nil || ownerOf(info) != user.UID {
+			if err != nil || statErr != nil || OwnerOf(info) != user.UID {
 				t.Errorf("%v, %v, %+v", err, statErr, info)
 			}
 		})

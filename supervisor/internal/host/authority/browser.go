@@ -13,9 +13,6 @@ import (
 	"time"
 )
 
-// Authority returns the authority of the secrets that the file contains now.
-func (k *Keeper) Authority() (*Authority, error) { return k.readAuthority() }
-
 // Pool returns the certificates of the authority, to verify hosts with.
 func (a *Authority) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()

@@ -66,7 +66,7 @@ func (a *Authority) RenewFiles(dir string, host Host, now time.Time) (written bo
 // ExportFiles writes the files for another service, which owns them. Nobody tells that service when
 // a certificate is renewed, so this certificate never expires.
 func (k *Keeper) ExportFiles(dir string, uid, gid int) error {
-	a, err := k.readAuthority()
+	a, err := k.Authority()
 	if err != nil {
 		return err
 	}

@@ -32,14 +32,15 @@ type Keeper struct {
 // RenewFiles creates the certificates that are missing and renews those that need it. It reports
 // whether it wrote a file.
 func (k *Keeper) RenewFiles(now time.Time) (written bool, err error) {
-	a, err := k.readAuthority()
+	a, err := k.Authority()
 	if err != nil {
 		return false, err
 	}
 	return a.RenewFiles(k.Directory, k.Host, now)
 }
 
-func (k *Keeper) readAuthority() (*Authority, error) {
+// Authority returns the authority of the secrets that the file contains now.
+func (k *Keeper) Authority() (*Authority, error) {
 	text, err := secretfile.Read(k.SecretFile)
 	if err != nil {
 		return nil, fmt.Errorf("join secret: %w", err)

@@ -19,7 +19,7 @@ func (k *Keeper) HasFiles() bool {
 
 // Trusted returns the certificates of the authority in PEM.
 func (k *Keeper) Trusted() (string, error) {
-	a, err := k.readAuthority()
+	a, err := k.Authority()
 	if err != nil {
 		return "", err
 	}
@@ -29,7 +29,7 @@ func (k *Keeper) Trusted() (string, error) {
 // ForService returns a certificate with its key for another service of this host. It never expires, and
 // is the same each time. Only with asClient can the service log in to etcd or to a supervisor with it.
 func (k *Keeper) ForService(service string, asClient bool) (string, error) {
-	a, err := k.readAuthority()
+	a, err := k.Authority()
 	if err != nil {
 		return "", err
 	}

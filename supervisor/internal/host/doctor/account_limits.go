@@ -5,11 +5,9 @@ package doctor
 import (
 	"context"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -38,11 +36,8 @@ func readMemory() uint64 {
 // checkAccountLimits checks whether the memory of all login sessions together has a limit. It is no
 // problem if there is none, because the administrator may trust all accounts.
 func (d *Doctor) checkAccountLimits(ctx context.Context, r *report) {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, "systemctl", "show", "--value", "--property=MemoryMax", "user.slice").Output()
-	if err == nil { // otherwise there is no systemd
-		reportAccountLimits(r, strings.TrimSpace(string(out)), HasMemoryController(), HasPostgresInSession(), HasMemoryForLimits())
+	if limit := systemdProperty(ctx, "MemoryMax", "user.slice"); limit != "" {
+		reportAccountLimits(r, limit, HasMemoryController(), HasPostgresInSession(), HasMemoryForLimits())
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/pgbin"
 )
 
 // me returns the name of the user who runs the test.
@@ -238,7 +239,7 @@ func TestPostgres(t *testing.T) {
 		t.Fatal("PostgreSQL is not installed")
 	}
 	expect(t, alone(t, d, d.checkPostgres), "postgresql.programs", Error, bin, "no such file", "bin_dir")
-	for _, p := range programs {
+	for _, p := range pgbin.Programs {
 		if err := os.Symlink(filepath.Join(installed, p), filepath.Join(bin, p)); err != nil {
 			t.Fatal(err)
 		}
@@ -251,7 +252,7 @@ func TestPostgres(t *testing.T) {
 	expect(t, all, "postgresql.programs", OK, "PostgreSQL", bin)
 	expect(t, all, "postgresql.version", Error, "have version 12", "pg_upgrade")
 	for version, says := range map[string]string{"12.22": "too old", "9.6.1": "too old"} {
-		for _, p := range programs {
+		for _, p := range pgbin.Programs {
 			_ = os.Remove(filepath.Join(bin, p))
 			write(t, filepath.Join(bin, p), "#!/bin/sh\necho 'x (PostgreSQL) "+version+"'\n", 0o755)
 		}

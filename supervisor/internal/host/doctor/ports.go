@@ -14,6 +14,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sockets"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 // port is a port on which a part of the cluster listens.
@@ -85,7 +86,7 @@ func (d *Doctor) expectedPorts() []port {
 		all = append(all, port{"ports.api", "tcp", d.Config.API.Listen, "api.listen", supervisor, runs, restart},
 			port{"ports.heartbeats", "udp", d.Config.API.Listen, "api.listen", supervisor, runs, restart})
 	}
-	if listen := d.serverSettings().Listen; listen != "" {
+	if listen := blocks.Postgres(d.Config).Listen; listen != "" {
 		all = append(all, port{"ports.postgresql", "tcp", listen, "postgres.listen", d.isPostmaster, false, ""})
 	}
 	for _, bind := range d.haproxyBinds() {

@@ -11,32 +11,16 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/pgbin"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 // The major versions of PostgreSQL that pgvigil is tested with.
 const oldestMajor, newestMajor = 13, 18
 
-// programs are the PostgreSQL programs that pgvigil runs.
-var programs = []string{"postgres", "initdb", "pg_basebackup", "pg_rewind", "pg_controldata"}
-
-// postgresSettings has the attributes of the postgres block that the doctor needs. Their names come
-// from the plugin's schema.
-type postgresSettings struct {
-	Listen string `json:"listen"`
-	BinDir string `json:"bin_dir"`
-}
-
-func (d *Doctor) serverSettings() postgresSettings {
-	var s postgresSettings
-	// The plugin reports what is wrong with the block.
-	_ = d.Config.DecodePart(d.Config.Postgres, config.PluginSchema("postgres"), &s)
-	return s
-}
-
 // binDir returns the directory of PostgreSQL's programs, or an empty string if there are none.
 func (d *Doctor) binDir() string {
-	if dir := d.serverSettings().BinDir; dir != "" {
+	if dir := blocks.Postgres(d.Config).BinDir; dir != "" {
 		return dir
 	}
 	return newestBinDir()
@@ -52,7 +36,7 @@ func (d *Doctor) checkPostgres(ctx context.Context, r *report) {
 		return
 	}
 	versions := map[int][]string{}
-	for _, program := range programs {
+	for _, program := range pgbin.Programs {
 		major, err := majorOf(ctx, filepath.Join(dir, program))
 		if err != nil {
 			r.fail(id, "install the package that contains this program, or set bin_dir in the postgres block",
@@ -84,7 +68,7 @@ func (d *Doctor) checkPostgres(ctx context.Context, r *report) {
 	case major > newestMajor:
 		r.warn(id, "", "PostgreSQL %d in %s is newer than PostgreSQL %d, the latest version that pgvigil was tested with", major, dir, newestMajor)
 	default:
-		r.ok(id, "PostgreSQL %d in %s: %s", major, dir, strings.Join(programs, ", "))
+		r.ok(id, "PostgreSQL %d in %s: %s", major, dir, strings.Join(pgbin.Programs, ", "))
 	}
 	d.checkDataVersion(r, major)
 }

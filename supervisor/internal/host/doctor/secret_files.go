@@ -20,35 +20,27 @@ import (
 
 // checkSecrets checks the files with secrets that the supervisor's own blocks name.
 func (d *Doctor) checkSecrets(_ context.Context, r *report) {
-	if tls := d.Config.API.TLS; tls != nil {
-		checkSecretFile(r, "api.tls.key_file", tls.KeyFile)
-	}
-	if auth := d.Config.API.Auth; auth != nil && auth.PasswordFile != "" {
-		checkSecretFile(r, "api.auth.password_file", auth.PasswordFile)
-	}
-	for _, user := range d.Config.API.Users {
-		if user.PasswordFile != "" {
-			checkSecretFile(r, "api.user.password_file", user.PasswordFile)
+	check := func(attribute, path string) {
+		if path != "" {
+			checkSecretFile(r, attribute, path)
 		}
 	}
-	if file := d.Config.Heartbeats.SecretFile; file != "" {
-		checkSecretFile(r, "heartbeats.secret_file", file)
+	if tls := d.Config.API.TLS; tls != nil {
+		check("api.tls.key_file", tls.KeyFile)
 	}
-	d.checkNotifySecrets(r)
-}
-
-func (d *Doctor) checkNotifySecrets(r *report) {
-	if d.Config.Notify == nil {
-		return
+	if auth := d.Config.API.Auth; auth != nil {
+		check("api.auth.password_file", auth.PasswordFile)
 	}
-	if w := d.Config.Notify.Webhook; w != nil && w.TokenFile != "" {
-		checkSecretFile(r, "notify.webhook.token_file", w.TokenFile)
+	for _, user := range d.Config.API.Users {
+		check("api.user.password_file", user.PasswordFile)
 	}
-	if w := d.Config.Notify.Webhook; w != nil && w.SignatureFile != "" {
-		checkSecretFile(r, "notify.webhook.signature_file", w.SignatureFile)
+	check("heartbeats.secret_file", d.Config.Heartbeats.SecretFile)
+	if n := d.Config.Notify; n != nil && n.Webhook != nil {
+		check("notify.webhook.token_file", n.Webhook.TokenFile)
+		check("notify.webhook.signature_file", n.Webhook.SignatureFile)
 	}
-	if m := d.Config.Notify.Mail; m != nil && m.PasswordFile != "" {
-		checkSecretFile(r, "notify.mail.password_file", m.PasswordFile)
+	if n := d.Config.Notify; n != nil && n.Mail != nil {
+		check("notify.mail.password_file", n.Mail.PasswordFile)
 	}
 }
 

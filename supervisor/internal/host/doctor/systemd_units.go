@@ -3,10 +3,13 @@
 package doctor
 
 import (
+	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
@@ -103,4 +106,13 @@ func sameDir(a, b string) bool {
 	}
 	y, err := os.Stat(b)
 	return err == nil && os.SameFile(x, y)
+}
+
+// systemdProperty returns a property of systemd or of a unit. It is empty if there is no systemd.
+func systemdProperty(ctx context.Context, name string, unit ...string) string {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	out, _ := exec.CommandContext(ctx, "systemctl", append([]string{"show", "--property=" + name}, unit...)...).Output()
+	_, value, _ := strings.Cut(strings.TrimSpace(string(out)), "=")
+	return value
 }

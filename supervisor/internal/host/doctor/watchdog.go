@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os/exec"
 	"strconv"
 	"strings"
 	"time"
@@ -132,7 +131,7 @@ func (g *watchdogCheck) checkTimeout() {
 func (g *watchdogCheck) checkOtherUsers(ctx context.Context) {
 	s := g.status()
 	armed := s != nil && s.Self.Watchdog.Armed
-	if usec := systemdWatchdog(ctx); usec != "" && usec != "0" && usec != "infinity" {
+	if usec := systemdProperty(ctx, "RuntimeWatchdogUSec"); usec != "" && usec != "0" && usec != "infinity" {
 		g.fail(
 			"watchdog.systemd",
 			"set RuntimeWatchdogSec=off in /etc/systemd/system.conf and run systemctl daemon-reexec, or give "+
@@ -145,16 +144,4 @@ func (g *watchdogCheck) checkOtherUsers(ctx context.Context) {
 			"%s is running, but the supervisor did not arm it: another process has it open, or left it running",
 			g.Config.Watchdog.Device)
 	}
-}
-
-// systemdWatchdog returns systemd's RuntimeWatchdogSec, or an empty string if there is no systemd.
-func systemdWatchdog(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, "systemctl", "show", "--property=RuntimeWatchdogUSec").Output()
-	if err != nil {
-		return ""
-	}
-	_, value, _ := strings.Cut(strings.TrimSpace(string(out)), "=")
-	return value
 }

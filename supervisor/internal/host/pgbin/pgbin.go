@@ -24,8 +24,8 @@ type Installation struct {
 	Major        int
 }
 
-// programs are the PostgreSQL programs that pgvigil needs.
-var programs = []string{"postgres", "initdb", "pg_basebackup", "pg_rewind", "pg_controldata"}
+// Programs are the PostgreSQL programs that pgvigil needs.
+var Programs = []string{"postgres", "initdb", "pg_basebackup", "pg_rewind", "pg_controldata"}
 
 const oldest = 13
 
@@ -87,7 +87,7 @@ func candidateDirs(patterns []string, path string) []string {
 
 // Inspect returns the installation whose programs are in a directory.
 func Inspect(ctx context.Context, bin string) (Installation, error) {
-	for _, name := range programs {
+	for _, name := range Programs {
 		if err := CheckExecutable(filepath.Join(bin, name)); err != nil {
 			return Installation{}, err
 		}

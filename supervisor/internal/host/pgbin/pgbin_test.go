@@ -52,7 +52,7 @@ func TestParseVersion(t *testing.T) {
 }
 
 func TestCandidatesAreNamedOnce(t *testing.T) {
-	real := install(t, programs)
+	real := install(t, Programs)
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(real, link); err != nil {
 		t.Fatal(err)
@@ -64,13 +64,13 @@ func TestCandidatesAreNamedOnce(t *testing.T) {
 }
 
 func TestInspect(t *testing.T) {
-	dir := install(t, programs)
+	dir := install(t, Programs)
 	got, err := Inspect(t.Context(), dir)
 	if err != nil || got.Bin != dir || got.Major != 17 {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if _, err := Inspect(t.Context(), install(t, programs[:3])); !errors.Is(err, os.ErrNotExist) ||
-		!strings.Contains(err.Error(), programs[3]) {
+	if _, err := Inspect(t.Context(), install(t, Programs[:3])); !errors.Is(err, os.ErrNotExist) ||
+		!strings.Contains(err.Error(), Programs[3]) {
 		t.Errorf("with a program missing: %v", err)
 	}
 	if err := notFound(nil); !strings.Contains(err.Error(), "--pg-bin") {

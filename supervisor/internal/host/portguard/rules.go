@@ -21,6 +21,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/render"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 // Rules says which ports are protected, and from whom.
@@ -38,11 +39,11 @@ type Rules struct {
 
 // RulesFor returns the rules for the host that has this configuration.
 func RulesFor(cfg *config.Config) (Rules, error) {
-	account, err := account.Find(cfg.Server.User)
+	service, err := account.Find(cfg.Server.User)
 	if err != nil {
 		return Rules{}, err
 	}
-	r := Rules{FirstOrdinary: firstOrdinary("/etc/login.defs"), Service: account.UID}
+	r := Rules{FirstOrdinary: firstOrdinary("/etc/login.defs"), Service: service.UID}
 	r.Listen, r.Connect, r.Heartbeats = protectedPorts(cfg)
 	return r, nil
 }
@@ -79,12 +80,7 @@ func sortPorts(ports ...uint16) []uint16 {
 
 // postgresPort returns the port on which PostgreSQL listens.
 func postgresPort(cfg *config.Config) uint16 {
-	var b struct {
-		Listen string `json:"listen"`
-	}
-	// The plugin reports what is wrong with the block.
-	_ = cfg.DecodePart(cfg.Postgres, config.PluginSchema("postgres"), &b)
-	if port := portOf(b.Listen); port != 0 {
+	if port := portOf(blocks.Postgres(cfg).Listen); port != 0 {
 		return port
 	}
 	return cfg.Server.Port
@@ -99,11 +95,7 @@ func etcdPorts(cfg *config.Config) []uint16 {
 	if cfg.DCS.Name != "etcd" {
 		return nil
 	}
-	var b struct {
-		Endpoints []string `json:"endpoints"`
-	}
-	// The plugin reports what is wrong with the block.
-	_ = cfg.DecodePart(cfg.DCS, config.PluginSchema("etcd"), &b)
+	b, _ := blocks.Etcd(cfg)
 	ports := []uint16{portOf(":" + render.EtcdPeerPort)}
 	for _, endpoint := range b.Endpoints {
 		ports = append(ports, portOfURL(endpoint))

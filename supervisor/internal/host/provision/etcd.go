@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 )
 
@@ -70,23 +69,4 @@ func (p *Plan) addEtcd(s Site) service {
 		unit: etcdUnit, onlyAtStart: true,
 	})
 	return service{unit: etcdUnit, listens: hostsOf(e.Client(), e.Peer()), queued: true}
-}
-
-// EtcdBlock contains the needed settings of the block dcs "etcd".
-type EtcdBlock struct {
-	Endpoints []string `json:"endpoints"`
-	TLS       struct {
-		CertFile string `json:"cert_file"`
-		CAFile   string `json:"ca_file"`
-	} `json:"tls"`
-}
-
-// EtcdOf returns the block of a valid configuration, with the endpoints of an embedded etcd.
-func EtcdOf(cfg *config.Config) (b EtcdBlock, isEmbedded bool) {
-	cfg.DecodePart(cfg.DCS, config.PluginSchema("etcd"), &b)
-	embedded, _ := cfg.DecodeEmbedded()
-	if embedded != nil {
-		b.Endpoints = embedded.Endpoints
-	}
-	return b, embedded != nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
@@ -90,8 +91,8 @@ func checkMayReplace(ctx context.Context, site Site, planned *setup.Plan, force 
 
 // usesSameEtcd reports whether two configurations have a server of etcd in common.
 func usesSameEtcd(a, b *config.Config) bool {
-	first, firstEmbedded := EtcdOf(a)
-	second, secondEmbedded := EtcdOf(b)
+	first, firstEmbedded := blocks.Etcd(a)
+	second, secondEmbedded := blocks.Etcd(b)
 	return firstEmbedded == secondEmbedded &&
 		slices.ContainsFunc(first.Endpoints, func(endpoint string) bool { return slices.Contains(second.Endpoints, endpoint) })
 }

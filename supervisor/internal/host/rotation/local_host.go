@@ -22,6 +22,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/products"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
@@ -82,7 +83,7 @@ func (h *LocalHost) checkMayBegin(ctx context.Context, secret string) error {
 // checkEtcdTakesPart returns an error if a server of etcd has the cluster's certificates, but no host
 // would replace them. All members would lose the DCS.
 func (h *LocalHost) checkEtcdTakesPart(ctx context.Context, site provision.Site) error {
-	etcd, _ := provision.EtcdOf(h.cfg)
+	etcd, _ := blocks.Etcd(h.cfg)
 	if dir := h.cfg.Certificates.Directory; filepath.Dir(etcd.TLS.CertFile) != dir && filepath.Dir(etcd.TLS.CAFile) != dir {
 		return nil
 	}

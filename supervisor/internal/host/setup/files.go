@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/atomicfile"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
@@ -204,11 +205,11 @@ func (s *Stage) checkPrivate(path string) error {
 	if err != nil {
 		return err
 	}
-	if ownerOf(info) == 0 && os.Geteuid() == 0 && info.Mode().Perm()&0o077 == 0 {
+	if account.OwnerOf(info) == 0 && os.Geteuid() == 0 && info.Mode().Perm()&0o077 == 0 {
 		s.broughtFiles = append(s.broughtFiles, path)
 		return nil
 	}
-	if uid := ownerOf(info); uid != s.owner.UID || info.Mode().Perm()&0o077 != 0 {
+	if uid := account.OwnerOf(info); uid != s.owner.UID || info.Mode().Perm()&0o077 != 0 {
 		return fmt.Errorf(
 			"%s must belong to %s, and other users must not be able to read it: %s && %s",
 			path, s.owner.Name, phrase.Command("chown", s.owner.Name, path), phrase.Command("chmod", "0600", path),
@@ -316,7 +317,7 @@ func (p *Plan) IsInPlace() bool {
 // MissingSecrets returns the paths of the files with secrets that the owner does not have yet.
 func (p *Plan) MissingSecrets(owner Owner) (paths []string) {
 	for _, name := range p.SecretFiles() {
-		if info, err := os.Stat(p.File(name)); err != nil || ownerOf(info) != owner.UID {
+		if info, err := os.Stat(p.File(name)); err != nil || account.OwnerOf(info) != owner.UID {
 			paths = append(paths, p.File(name))
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 )
 
 // owner returns the user postgres if the caller is root, and otherwise the caller.
@@ -91,9 +93,9 @@ func TestPlaceFiles(t *testing.T) {
 			uid, mode = os.Geteuid(), 0o640
 		}
 		text, _ := os.ReadFile(f.Path)
-		if ownerOf(info) != uid || info.Mode() != mode || f.Mode != fmt.Sprintf("%04o", mode) || seen[string(text)] ||
+		if account.OwnerOf(info) != uid || info.Mode() != mode || f.Mode != fmt.Sprintf("%04o", mode) || seen[string(text)] ||
 			len(text) < 32 {
-			t.Errorf("%s: mode %v, owner %d, %q", f.Path, info.Mode(), ownerOf(info), text)
+			t.Errorf("%s: mode %v, owner %d, %q", f.Path, info.Mode(), account.OwnerOf(info), text)
 		}
 		seen[string(text)] = true
 	}

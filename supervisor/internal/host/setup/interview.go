@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 // question is something that setup must know. The answer comes from a flag or from a person, or
@@ -68,11 +70,6 @@ type line struct {
 // NewSecrets is the answer that lets setup generate the secrets.
 const NewSecrets = "new"
 
-// AnswerError means that an answer is missing or cannot be used.
-type AnswerError struct{ error }
-
-func answerErrorf(format string, args ...any) error { return AnswerError{fmt.Errorf(format, args...)} }
-
 // Run takes the answers that were given by flags. For the other questions it asks a person, or
 // takes its own proposals.
 func (i *Interview) Run(ctx context.Context) error {
@@ -84,7 +81,7 @@ func (i *Interview) Run(ctx context.Context) error {
 	for _, q := range questions {
 		if answer, given := i.Answers[q.flag]; given {
 			if err := q.take(strings.TrimSpace(answer)); err != nil {
-				return answerErrorf("--%s %s: %w", q.flag, answer, err)
+				return failure.Usage.Errorf("--%s %s: %w", q.flag, answer, err)
 			}
 		}
 	}
@@ -101,7 +98,7 @@ func (i *Interview) Run(ctx context.Context) error {
 		}
 	}
 	if len(missing) > 0 {
-		return answerErrorf("setup asks no questions, so it needs these flags:\n  %s", strings.Join(missing, "\n  "))
+		return failure.Usage.Errorf("setup asks no questions, so it needs these flags:\n  %s", strings.Join(missing, "\n  "))
 	}
 	return i.checkAnswers()
 }
@@ -121,7 +118,7 @@ func (i *Interview) getAnswer(ctx context.Context, q question) error {
 		return errMissing
 	}
 	if err := q.take(proposal); err != nil {
-		return answerErrorf("--%s is missing, and the value %s that setup found cannot be used: %w",
+		return failure.Usage.Errorf("--%s is missing, and the value %s that setup found cannot be used: %w",
 			q.flag, proposal, err)
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/pgvigil/pgvigil/plugins/sdk/plugintest"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/pgbin"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 // host returns a host with two addresses, PostgreSQL, HAProxy and Keepalived.
@@ -169,7 +170,7 @@ func TestUnusableAnswers(t *testing.T) {
 		answers := three()
 		answers[c.flag] = c.answer
 		i, _ := interview(t, answers)
-		if err := i.Run(t.Context()); !errors.As(err, new(AnswerError)) || !strings.Contains(err.Error(), c.want) {
+		if err := i.Run(t.Context()); !errors.Is(err, failure.Usage) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("--%s %q: %v\nwant %s", c.flag, c.answer, err, c.want)
 		}
 	}
@@ -194,7 +195,7 @@ func TestClusterWithOneMember(t *testing.T) {
 func TestMissingFlags(t *testing.T) {
 	i, _ := interview(t, nil)
 	err := i.Run(t.Context())
-	if !errors.As(err, new(AnswerError)) {
+	if !errors.Is(err, failure.Usage) {
 		t.Fatal(err)
 	}
 	for _, flag := range []string{"cluster", "address", "members", "etcd", "secrets"} {

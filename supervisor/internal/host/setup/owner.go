@@ -7,16 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
-)
 
-// ownerOf returns the user id of a file's owner, or -1 if the system does not tell it.
-func ownerOf(info fs.FileInfo) int {
-	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
-		return int(stat.Uid)
-	}
-	return -1
-}
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
+)
 
 // DirectoryToCreate returns the directory that root must create so that the owner can use data_dir,
 // or an empty string. This is never an existing directory above data_dir, such as /opt, which other
@@ -32,9 +25,9 @@ func (p *Plan) DirectoryToCreate(owner Owner) string {
 	own, statErr := os.Lstat(p.DataDir)
 	exists := statErr == nil
 	switch {
-	case exists && (ownerOf(own) == owner.UID || !own.IsDir() || !isEmptyDir(p.DataDir)):
+	case exists && (account.OwnerOf(own) == owner.UID || !own.IsDir() || !isEmptyDir(p.DataDir)):
 		return ""
-	case !exists && err == nil && info.IsDir() && ownerOf(info) == owner.UID:
+	case !exists && err == nil && info.IsDir() && account.OwnerOf(info) == owner.UID:
 		return ""
 	case there != parent:
 		return parent

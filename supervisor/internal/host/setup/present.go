@@ -41,17 +41,3 @@ func (p *Plan) Load() (*config.Config, error) {
 	}
 	return cfg, nil
 }
-
-// KeepPresentPaths makes a repeated setup propose the paths of the first one. The data directory is
-// no longer empty, and a newer PostgreSQL may be installed.
-func (i *Interview) KeepPresentPaths() {
-	cfg, _ := config.Load(i.Plan.Dir)
-	if cfg == nil {
-		return
-	}
-	var b struct {
-		BinDir string `json:"bin_dir"`
-	}
-	cfg.DecodePart(cfg.Postgres, config.PluginSchema("postgres"), &b)
-	i.PresentPGBin, i.PresentDataDir = b.BinDir, cfg.Server.DataDir
-}

@@ -20,6 +20,7 @@ import (
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/pgbin"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
@@ -456,19 +457,19 @@ func (i *Interview) takeSecrets(s string) error {
 func (i *Interview) checkAnswers() error {
 	p := i.Plan
 	if err := i.checkOwnEntry(p.Members); err != nil {
-		return AnswerError{err}
+		return failure.Usage.Errorf("%w", err)
 	}
 	if p.Quorum && i.countMembers() == 1 {
-		return answerErrorf(
+		return failure.Usage.Errorf(
 			"--durability quorum: commits would wait for a standby, but there is no other member. Use async",
 		)
 	}
 	if p.FirstRelease && p.Own() {
-		return answerErrorf("the secrets are those of a cluster without certificates (%s, but no %s). "+
+		return failure.Usage.Errorf("the secrets are those of a cluster without certificates (%s, but no %s). "+
 			"Use --certificates none", heartbeatFile, clusterFile)
 	}
 	if p.PortOffset != 0 && p.OtherAccounts != "" {
-		return answerErrorf("--other-accounts applies to the whole host, so give it for the first cluster")
+		return failure.Usage.Errorf("--other-accounts applies to the whole host, so give it for the first cluster")
 	}
 	p.Members[p.Member] = p.Address
 	p.Platform, p.OldHAProxy, p.OldPgBouncer = i.Host.Platform.For(p.Instance()), i.Host.OldHAProxy, i.Host.OldPgBouncer

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 // The answers about clients, and about the way on which they reach the primary.
@@ -88,23 +89,23 @@ func (i *Interview) spansNetworks() bool {
 // checkVIP checks whether the answers about the virtual address fit the members and the routers.
 func (p *Plan) checkVIP() error {
 	if p.VIP.IsValid() && !p.Has(Keepalived) {
-		return answerErrorf("--vip %s: Keepalived holds the virtual address, but --routers does not contain keepalived", p.VIP)
+		return failure.Usage.Errorf("--vip %s: Keepalived holds the virtual address, but --routers does not contain keepalived", p.VIP)
 	}
 	for _, name := range p.Names() {
 		if p.Members[name] == p.VIP {
-			return answerErrorf("--vip %s is the address of %s. The virtual address must be one that no host has", p.VIP, name)
+			return failure.Usage.Errorf("--vip %s is the address of %s. The virtual address must be one that no host has", p.VIP, name)
 		}
 	}
 	for _, name := range p.VIPMembers {
 		if _, listed := p.Members[name]; !listed {
-			return answerErrorf("--vip-members: %s is not in --members", name)
+			return failure.Usage.Errorf("--vip-members: %s is not in --members", name)
 		}
 	}
 	switch {
 	case len(p.VIPMembers) > 0 && (!p.Has(Keepalived) || !p.Apply):
-		return answerErrorf("--vip-members needs --vip and --apply")
+		return failure.Usage.Errorf("--vip-members needs --vip and --apply")
 	case len(p.VIPMembers) > 0 && len(p.VIPMembers) < len(p.Members) && !p.Has(HAProxy):
-		return answerErrorf("--vip-members: without HAProxy, the virtual address must be able to follow the primary to every host")
+		return failure.Usage.Errorf("--vip-members: without HAProxy, the virtual address must be able to follow the primary to every host")
 	}
 	return nil
 }
