@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"io"
 	"slices"
 	"time"
 
@@ -103,10 +102,7 @@ func (a *App) planAdoption(ctx context.Context, f *format) error {
 	for _, h := range hindrances {
 		plan.Hindrances = append(plan.Hindrances, api.Hindrance(h))
 	}
-	done, err := f.writeStructured(a.Out, plan)
-	if !done {
-		err = errors.Join(a.writePlan(a.Out, plan), writeLaterLosses(a.Out, plan.Hindrances))
-	}
+	err = f.write(a.Out, plan, a.describeAdoption(plan)+describeLaterLosses(plan.Hindrances))
 	if err == nil && plan.LoginProblem != "" {
 		err = codedErrorf(ExitRefused, "pgvigil cannot log in to PostgreSQL: %s", plan.LoginProblem)
 	}
@@ -134,16 +130,16 @@ func (a *App) previewAdoption(
 	return preview, hindrances, err
 }
 
-// writeLaterLosses prints what the restart after an adoption would interrupt or lose.
-func writeLaterLosses(w io.Writer, found []api.Hindrance) error {
+// describeLaterLosses says what the restart after an adoption would interrupt or lose.
+func describeLaterLosses(found []api.Hindrance) string {
 	if len(found) == 0 {
-		return nil
+		return ""
 	}
 	text := "At the first restart or switchover:\n"
 	for _, h := range found {
 		text += "  " + makePrintable(h.What) + "\n"
 	}
-	return printf(w, "%s", text)
+	return text
 }
 
 // withPlugin starts a plugin of the configuration, and calls f with the plugin and its body.
@@ -166,7 +162,7 @@ func (a *App) withPlugin(
 	return err
 }
 
-func (a *App) writePlan(w io.Writer, plan adoptionPlan) error {
+func (a *App) describeAdoption(plan adoptionPlan) string {
 	var lines []string
 	if len(plan.MissingHBALines) > 0 {
 		lines = append(lines, "First add these lines at the top of pg_hba.conf, and reload PostgreSQL:")
@@ -174,11 +170,11 @@ func (a *App) writePlan(w io.Writer, plan adoptionPlan) error {
 	for _, line := range plan.MissingHBALines {
 		lines = append(lines, "  "+line)
 	}
-	if err := printLines(w, lines...); err != nil || plan.LoginProblem != "" {
-		return err
+	if plan.LoginProblem != "" {
+		return asLines(lines...)
 	}
 	if len(plan.Settings) == 0 {
-		return printLines(w, "No setting of PostgreSQL changes.")
+		return asLines(lines...) + "No setting of PostgreSQL changes.\n"
 	}
 	t := &table{head: []string{"Setting", "Now", "Then", "When"}, colour: a.useColour()}
 	for _, s := range plan.Settings {
@@ -188,5 +184,5 @@ func (a *App) writePlan(w io.Writer, plan adoptionPlan) error {
 		}
 		t.addRow(s.Name, s.Now, s.Then, when)
 	}
-	return t.write(w)
+	return asLines(lines...) + t.String()
 }

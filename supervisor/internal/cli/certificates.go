@@ -47,14 +47,11 @@ fingerprint of the authority must be the same on all hosts.`,
 		if err != nil {
 			return err
 		}
-		if done, err := f.writeStructured(a.Out, found); done {
-			return err
-		}
 		t := &table{head: []string{"File", "For", "Valid until", "SHA-256", "Names"}}
 		for _, x := range found {
 			t.addRow(x.File, x.For, x.Until.Format(time.DateTime), x.Fingerprint, strings.Join(x.Names, " "))
 		}
-		return t.write(a.Out)
+		return f.write(a.Out, found, t.String())
 	}
 	return c
 }

@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -45,20 +44,15 @@ response times of the DCS that this supervisor has measured.`,
 			measured = s.Self.DCSLatency
 		}
 		t := timing.Check(cfg, measured)
-		done, err := f.writeStructured(a.Out, t)
-		if !done {
-			err = writeTiming(a.Out, t)
+		if err := f.write(a.Out, t, describeTiming(t)); err != nil || t.Holds {
+			return err
 		}
-		if err == nil && !t.Holds {
-			err = silentExit(ExitError)
-		}
-		return err
+		return silentExit(ExitError)
 	}
 	return c
 }
 
-// writeTiming prints the document as text for people.
-func writeTiming(w io.Writer, t timing.Report) error {
+func describeTiming(t timing.Report) string {
 	var b strings.Builder
 	for _, c := range t.Checks {
 		fmt.Fprintf(&b, "%s  %s: %s\n", map[bool]string{true: "holds", false: "FAILS"}[c.Holds], c.Name, c.Why)
@@ -91,7 +85,7 @@ func writeTiming(w io.Writer, t timing.Report) error {
 	for _, p := range t.FailoverParts {
 		fmt.Fprintf(&b, "  %8s  %s\n", formatSeconds(p.Seconds), p.What)
 	}
-	return printf(w, "%s", b.String())
+	return b.String()
 }
 
 func formatSeconds(s float64) string {

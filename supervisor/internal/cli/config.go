@@ -78,8 +78,7 @@ shows no passwords.`,
 		if err != nil {
 			return err
 		}
-		_, err = f.writeStructured(a.Out, describeConfig(cfg))
-		return err
+		return f.write(a.Out, describeConfig(cfg), "")
 	}
 	return c
 }

@@ -63,10 +63,7 @@ func (a *App) dismantle(ctx context.Context, o dismantleOptions) error {
 		return err
 	}
 	if o.dryRun {
-		if done, err := o.format.writeStructured(a.Out, plan); done {
-			return err
-		}
-		return printf(a.Out, "%s", describeDismantling(plan))
+		return o.format.write(a.Out, plan, describeDismantling(plan))
 	}
 	if err := a.confirmDismantling(o, plan); err != nil {
 		return err
@@ -80,11 +77,8 @@ func (a *App) dismantle(ctx context.Context, o dismantleOptions) error {
 	if err := a.awaitDismantled(ctx, client, before, began); err != nil {
 		return err
 	}
-	if done, err := o.format.writeStructured(a.Out, plan); done {
-		return err
-	}
-	return printf(a.Out, "cluster %s dismantled: PostgreSQL of %s runs without pgvigil (%.2f s)\n",
-		makePrintable(plan.Cluster), makePrintable(plan.Keep), time.Since(began).Seconds())
+	return o.format.write(a.Out, plan, fmt.Sprintf("cluster %s dismantled: PostgreSQL of %s runs without pgvigil (%.2f s)\n",
+		makePrintable(plan.Cluster), makePrintable(plan.Keep), time.Since(began).Seconds()))
 }
 
 // describeDismantling says in lines what happens, in the right order.

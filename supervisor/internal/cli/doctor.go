@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -59,9 +58,8 @@ not change the exit code.`,
 				e.Warnings++
 			}
 		}
-		done, err := f.writeStructured(a.Out, e)
-		if !done {
-			err = writeFindings(a.Out, findings, a.useColour())
+		err = f.write(a.Out, e, describeFindings(findings, a.useColour()))
+		if f.isText() {
 			fmt.Fprintf(a.Err, "\nErrors: %d, warnings: %d.\n", e.Errors, e.Warnings)
 		}
 		if err == nil && e.Errors > 0 {
@@ -100,8 +98,8 @@ func (a *App) runDoctor(ctx context.Context) ([]doctor.Finding, error) {
 	return append(d.Run(ctx), a.productsOf(cfg, path).Misfits(ctx)...), nil
 }
 
-// writeFindings writes the findings, grouped by topic.
-func writeFindings(w io.Writer, all []doctor.Finding, colour bool) error {
+// describeFindings lists the findings, grouped by topic.
+func describeFindings(all []doctor.Finding, colour bool) string {
 	var text strings.Builder
 	for i, f := range all {
 		if i == 0 || f.Topic != all[i-1].Topic {
@@ -112,7 +110,7 @@ func writeFindings(w io.Writer, all []doctor.Finding, colour bool) error {
 			fmt.Fprintf(&text, "          ⇒ %s\n", makePrintable(f.Change))
 		}
 	}
-	return printf(w, "%s", text.String())
+	return text.String()
 }
 
 // formatSeverity formats a severity, padded so that the findings are aligned.

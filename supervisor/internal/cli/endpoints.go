@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -134,4 +135,14 @@ func describeFileError(err error) string {
 		return "cannot be read by this user"
 	}
 	return err.Error()
+}
+
+// fetch reads a document with the client that connect returns, and also returns this client.
+func fetch[T any](ctx context.Context, connect func() (*rest.Client, error), path string) (*rest.Client, *T, error) {
+	client, err := connect()
+	if err != nil {
+		return nil, nil, err
+	}
+	document := new(T)
+	return client, document, client.Get(ctx, path, document)
 }

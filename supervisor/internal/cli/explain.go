@@ -25,22 +25,15 @@ also when the host of the old primary is gone.`,
 	}
 	f := addOutputFlag(c, "text", "json", "yaml")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		client, err := a.readingClient()
-		if err != nil {
-			return err
-		}
 		path := "/v1/explain"
 		if len(args) > 0 {
 			path += "?epoch=" + url.QueryEscape(args[0])
 		}
-		var e api.Explanation
-		if err := client.Get(c.Context(), path, &e); err != nil {
+		_, e, err := fetch[api.Explanation](c.Context(), a.readingClient, path)
+		if err != nil {
 			return err
 		}
-		if done, err := f.writeStructured(a.Out, e); done {
-			return err
-		}
-		return printf(a.Out, "%s", makeLinesPrintable(e.String()))
+		return f.write(a.Out, e, makeLinesPrintable(e.String()))
 	}
 	return c
 }

@@ -46,14 +46,11 @@ supervisor again, the member joins the cluster again.`,
 		if err != nil {
 			return err
 		}
-		if done, err := f.writeStructured(a.Out, answer); done {
-			return err
-		}
 		text := "%s was removed from the cluster\n"
 		if !answer.Forgotten {
 			text = "%s can be removed; nothing was changed\n"
 		}
-		return printf(a.Out, text, makePrintable(answer.Member))
+		return f.write(a.Out, answer, fmt.Sprintf(text, makePrintable(answer.Member)))
 	}
 	return c
 }

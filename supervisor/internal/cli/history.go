@@ -17,15 +17,8 @@ func (a *App) historyCommand() *cobra.Command {
 	}
 	f := addOutputFlag(c, "table", "json", "jsonl", "yaml")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		client, err := a.readingClient()
+		_, h, err := fetch[api.HistoryList](c.Context(), a.readingClient, "/v1/history")
 		if err != nil {
-			return err
-		}
-		var h api.HistoryList
-		if err := client.Get(c.Context(), "/v1/history", &h); err != nil {
-			return err
-		}
-		if done, err := f.writeStructured(a.Out, h); done {
 			return err
 		}
 		t := &table{
@@ -45,7 +38,7 @@ func (a *App) historyCommand() *cobra.Command {
 				l.Reason,
 			)
 		}
-		return t.write(a.Out)
+		return f.write(a.Out, h, t.String())
 	}
 	return c
 }

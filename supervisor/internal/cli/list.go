@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -124,7 +123,7 @@ func (a *App) showOnce(ctx context.Context, client *rest.Client, f *format) erro
 		return err
 	}
 	switch {
-	case f.value != "table" && f.value != "wide":
+	case !f.isText():
 		return printf(a.Out, "%s", page.String())
 	case a.OutTerminal:
 		return printf(a.Out, "\x1b[H\x1b[2J%s", page.String())
@@ -134,9 +133,6 @@ func (a *App) showOnce(ctx context.Context, client *rest.Client, f *format) erro
 
 // showCluster writes the cluster in the chosen format.
 func (a *App) showCluster(w io.Writer, s *api.Status, f *format) error {
-	if done, err := f.writeStructured(w, s); done {
-		return err
-	}
 	t := memberTable(s, f.value == "wide")
 	t.colour = a.useColour()
 	var quorum []string
@@ -144,7 +140,7 @@ func (a *App) showCluster(w io.Writer, s *api.Status, f *format) error {
 		quorum = []string{"", line}
 	}
 	below := slices.Concat(quorum, clusterProblems(s), memberMessages(s), hostWarnings(s), pluginProblems(s), routersOfOthers(s), plainTextWarnings(s))
-	return cmp.Or(printLines(w, headerLines(s)...), t.write(w), printLines(w, below...))
+	return f.write(w, s, asLines(headerLines(s)...)+t.String()+asLines(below...))
 }
 
 // plainTextWarnings says which services of the member that responds are not protected by TLS.

@@ -73,7 +73,7 @@ func (a *App) tellNagios(state nagiosState, text, figures string) error {
 	if figures != "" {
 		line += " | " + figures
 	}
-	if err := printLines(a.Out, line); err != nil || state == nagiosOK {
+	if err := printf(a.Out, "%s", asLines(line)); err != nil || state == nagiosOK {
 		return err
 	}
 	return silentExit(int(state))

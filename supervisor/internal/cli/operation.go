@@ -102,10 +102,7 @@ func (a *App) runOperation(
 		return a.showScheduled(op, o.format)
 	}
 	if !o.wait {
-		if done, err := o.format.writeStructured(a.Out, op); done {
-			return err
-		}
-		return printf(a.Out, "%s accepted, operation %s\n", op.Kind, op.ID)
+		return o.format.write(a.Out, op, fmt.Sprintf("%s accepted, operation %s\n", op.Kind, op.ID))
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
@@ -193,16 +190,11 @@ func (w *waiter) checkEnded(op *api.Operation) (bool, error) {
 	if op.State != "done" {
 		return true, codedErrorf(ExitError, "%s", text)
 	}
-	refused := w.reportSettings(op)
-	done, err := w.format.writeStructured(w.app.Out, op)
-	if err == nil && refused != "" {
-		err = codedErrorf(ExitError, "%s, but not all settings are in force: %s", op.Result, refused)
+	text = fmt.Sprintf("%s (%.2f s)\n%s", makePrintable(text), time.Since(w.start).Seconds(), describeHandover(op.Handover))
+	if refused := w.reportSettings(op); refused != "" {
+		return true, cmp.Or(w.format.write(w.app.Out, op, ""), fmt.Errorf("%s, but not all settings are in force: %s", op.Result, refused))
 	}
-	if err != nil || done {
-		return true, err
-	}
-	err = printf(w.app.Out, "%s (%.2f s)\n", makePrintable(text), time.Since(w.start).Seconds())
-	return true, cmp.Or(err, w.app.showHandover(op.Handover))
+	return true, w.format.write(w.app.Out, op, text)
 }
 
 // describeReplacement names the operation that replaced another operation.

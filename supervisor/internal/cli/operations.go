@@ -30,14 +30,11 @@ scheduled, and the last ones that have ended. Each operation has an ID.`,
 		if err != nil {
 			return err
 		}
-		if done, err := f.writeStructured(a.Out, list); done {
-			return err
-		}
 		t := &table{head: []string{"ID", "Operation", "State", "Requested", "By", "Result"}, colour: a.useColour()}
 		for _, op := range list.Operations {
 			t.addRow(op.ID, op.Description, op.State, formatTime(op.At), op.By, cmp.Or(op.Result, describeProgress(&op)))
 		}
-		return t.write(a.Out)
+		return f.write(a.Out, list, t.String())
 	}
 	c.AddCommand(a.showOperationCommand(), a.cancelByIDCommand(), a.waitOperationCommand())
 	return c
@@ -61,12 +58,7 @@ func describeProgress(op *api.Operation) string {
 }
 
 func (a *App) fetchOperations(ctx context.Context) (*rest.Client, *api.OperationList, error) {
-	client, err := a.supervisorClient()
-	if err != nil {
-		return nil, nil, err
-	}
-	var list api.OperationList
-	return client, &list, client.Get(ctx, "/v1/operations", &list)
+	return fetch[api.OperationList](ctx, a.supervisorClient, "/v1/operations")
 }
 
 // findOperation returns the operation with an ID.
@@ -98,9 +90,6 @@ func (a *App) showOperationCommand() *cobra.Command {
 }
 
 func (a *App) showOperation(op *api.Operation, f *format) error {
-	if done, err := f.writeStructured(a.Out, op); done {
-		return err
-	}
 	lines := []string{"Operation: " + op.Description, "State:     " + op.State, "Requested: " + formatTime(op.At)}
 	if op.By != "" {
 		lines = append(lines, "By:        "+op.By)
@@ -118,7 +107,7 @@ func (a *App) showOperation(op *api.Operation, f *format) error {
 	if op.Result != "" {
 		lines = append(lines, "Result:    "+op.Result)
 	}
-	return cmp.Or(printLines(a.Out, lines...), a.showHandover(op.Handover))
+	return f.write(a.Out, op, asLines(lines...)+describeHandover(op.Handover))
 }
 
 func (a *App) cancelByIDCommand() *cobra.Command {
@@ -144,7 +133,7 @@ func (a *App) cancelOperation(ctx context.Context, query string) error {
 	if op == nil {
 		return codedErrorf(ExitError, "the supervisor has cancelled an operation, but its answer does not name the operation")
 	}
-	return printLines(a.Out, fmt.Sprintf("%s %s: %s", op.Kind, op.ID, op.Result))
+	return printf(a.Out, "%s", asLines(fmt.Sprintf("%s %s: %s", op.Kind, op.ID, op.Result)))
 }
 
 func (a *App) waitOperationCommand() *cobra.Command {

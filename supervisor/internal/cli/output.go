@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -49,29 +50,33 @@ func (f *format) Set(value string) error {
 // Type returns the word that the help shows for the value.
 func (f *format) Type() string { return "format" }
 
-// writeStructured writes v if the user chose a format for programs, such as JSON. Otherwise it
-// writes nothing and returns false.
-func (f *format) writeStructured(w io.Writer, v any) (bool, error) {
-	switch f.value {
-	case "json":
-		return true, writeJSON(w, v, "  ")
-	case "jsonl":
-		return true, writeJSON(w, v, "")
-	case "yaml":
-		text, err := yaml.Marshal(v)
-		if err == nil {
-			_, err = w.Write(text)
-		}
-		return true, wrapOutput(err)
-	}
-	return false, nil
-}
+// isText reports whether the format is one for people, and not one for programs such as JSON.
+func (f *format) isText() bool { return f.value != "json" && f.value != "jsonl" && f.value != "yaml" }
 
-func writeJSON(w io.Writer, v any, indent string) error {
+// write writes the result of a command: text for people, or v for programs.
+func (f *format) write(w io.Writer, v any, text string) error {
+	if f.isText() {
+		return printf(w, "%s", text)
+	}
+	if f.value == "yaml" {
+		document, err := yaml.Marshal(v)
+		return cmp.Or(wrapOutput(err), printf(w, "%s", document))
+	}
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
-	enc.SetIndent("", indent)
+	if f.value == "json" {
+		enc.SetIndent("", "  ")
+	}
 	return wrapOutput(enc.Encode(v))
+}
+
+// asLines makes one line of each text, which may come from another host: see makePrintable.
+func asLines(texts ...string) string {
+	var all strings.Builder
+	for _, text := range texts {
+		all.WriteString(makePrintable(text) + "\n")
+	}
+	return all.String()
 }
 
 func wrapOutput(err error) error {
@@ -90,15 +95,6 @@ func (a *App) useColour() bool {
 func printf(w io.Writer, format string, args ...any) error {
 	_, err := fmt.Fprintf(w, format, args...)
 	return wrapOutput(err)
-}
-
-// printLines writes lines that may contain text from other hosts: see makePrintable.
-func printLines(w io.Writer, lines ...string) error {
-	var text strings.Builder
-	for _, line := range lines {
-		text.WriteString(makePrintable(line) + "\n")
-	}
-	return printf(w, "%s", text.String())
 }
 
 // say prints a message that may contain text of other programs.

@@ -92,7 +92,7 @@ func (a *App) restartPostgres(ctx context.Context, f restartOptions) error {
 	if err != nil {
 		return err
 	}
-	if len(plan.Hindrances) == 0 && plan.includes(before.Cluster.Leader) { // another member may have answered
+	if len(plan.Hindrances) == 0 && slices.Contains(restartedMembers(plan), before.Cluster.Leader) { // another member may have answered
 		plan.Hindrances = restartHindrances(ctx, client, before, f.inPlace)
 	}
 	if f.dryRun {
@@ -106,14 +106,14 @@ func (a *App) restartPostgres(ctx context.Context, f restartOptions) error {
 
 // confirmRestart asks whether to restart PostgreSQL now. First it names the work that a stop of the
 // leader interrupts. It returns an error if the restart is not to begin.
-func (a *App) confirmRestart(before *api.Status, plan *restartPlan, f restartOptions) error {
+func (a *App) confirmRestart(before *api.Status, plan *api.RestartPlan, f restartOptions) error {
 	if !plan.Possible {
 		return codedErrorf(ExitRefused, "%s", plan.Blocker)
 	}
 	if err := a.warnAbout(before.Cluster.Leader, plan.Hindrances, f.anyway || !f.operation.yes); err != nil {
 		return err
 	}
-	question := fmt.Sprintf("Restart PostgreSQL on %s?", phrase.Join(plan.members(), "and"))
+	question := fmt.Sprintf("Restart PostgreSQL on %s?", phrase.Join(restartedMembers(plan), "and"))
 	return a.confirmOperation(f.operation, before, question)
 }
 
@@ -122,10 +122,7 @@ func (a *App) confirmRestart(before *api.Status, plan *restartPlan, f restartOpt
 func (a *App) showNothingToRestart(f *format) error {
 	const why = "no setting waits for a restart"
 	plan := api.RestartPlan{APIVersion: api.Version, Blocker: why, Steps: []api.RestartStep{}}
-	if done, err := f.writeStructured(a.Out, plan); done {
-		return err
-	}
-	return printLines(a.Out, why)
+	return f.write(a.Out, plan, asLines(why))
 }
 
 func (f restartOptions) body() map[string]any {
@@ -186,9 +183,7 @@ func (w *waiter) reportSettings(op *api.Operation) string {
 	return strings.Join(refused, "; ")
 }
 
-type restartPlan struct{ api.RestartPlan }
-
-func (p *restartPlan) members() []string {
+func restartedMembers(p *api.RestartPlan) []string {
 	names := make([]string, 0, len(p.Steps))
 	for _, s := range p.Steps {
 		names = append(names, s.Member)
@@ -196,26 +191,21 @@ func (p *restartPlan) members() []string {
 	return names
 }
 
-func (p *restartPlan) includes(member string) bool { return slices.Contains(p.members(), member) }
-
-func fetchRestartPlan(ctx context.Context, c *rest.Client, f restartOptions) (*restartPlan, error) {
+func fetchRestartPlan(ctx context.Context, c *rest.Client, f restartOptions) (*api.RestartPlan, error) {
 	query := url.Values{"member": f.members}
 	for name, set := range map[string]bool{"pending": f.pending, "in_place": f.inPlace, "anyway": f.anyway} {
 		if set {
 			query.Set(name, "true")
 		}
 	}
-	var out restartPlan
-	return &out, c.Get(ctx, "/v1/restart?"+query.Encode(), &out.RestartPlan)
+	var out api.RestartPlan
+	return &out, c.Get(ctx, "/v1/restart?"+query.Encode(), &out)
 }
 
 // showRestartPlan prints what a restart would do. If the restart is not possible, it returns an
 // error.
-func (a *App) showRestartPlan(p *restartPlan, before *api.Status, f *format) error {
-	if done, err := f.writeStructured(a.Out, p.RestartPlan); done {
-		return err
-	}
-	if !p.Possible {
+func (a *App) showRestartPlan(p *api.RestartPlan, before *api.Status, f *format) error {
+	if f.isText() && !p.Possible {
 		return codedErrorf(ExitRefused, "a restart is not possible: %s", p.Blocker)
 	}
 	var lines []string
@@ -232,5 +222,5 @@ func (a *App) showRestartPlan(p *restartPlan, before *api.Status, f *format) err
 	for _, h := range p.Hindrances {
 		lines = append(lines, before.Cluster.Leader+": "+h.What)
 	}
-	return printLines(a.Out, lines...)
+	return f.write(a.Out, p, asLines(lines...))
 }

@@ -4,7 +4,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,15 +29,12 @@ supervisor follows the first rule whose conditions hold.`,
 			return printf(a.Out, "%s", core.RulesMarkdown())
 		}
 		rules := api.RuleTable()
-		if done, err := f.writeStructured(a.Out, rules); done {
-			return err
-		}
-		return writeRules(a.Out, rules)
+		return f.write(a.Out, rules, describeRules(rules))
 	}
 	return c
 }
 
-func writeRules(w io.Writer, rules api.Rules) error {
+func describeRules(rules api.Rules) string {
 	var b strings.Builder
 	for i, s := range rules.Sections {
 		if i > 0 {
@@ -56,7 +52,7 @@ func writeRules(w io.Writer, rules api.Rules) error {
 			)
 		}
 	}
-	return printf(w, "%s", b.String())
+	return b.String()
 }
 
 func joinConditions(conditions []string, none string) string {

@@ -71,9 +71,6 @@ func askWhen(question string, at time.Time) string {
 
 // showScheduled prints an operation that was scheduled.
 func (a *App) showScheduled(op *api.Operation, f *format) error {
-	if done, err := f.writeStructured(a.Out, op); done {
-		return err
-	}
 	text := fmt.Sprintf("%s scheduled for %s, operation %s", op.Kind, op.ScheduledAt, op.ID)
-	return printLines(a.Out, text)
+	return f.write(a.Out, op, asLines(text))
 }

@@ -139,7 +139,7 @@ first one. The exit code is 3 while a rotation has not ended.`,
 				t.addRow(name, strings.Join(all[name].Fingerprints, " "), state)
 				ended = ended && len(all[name].Fingerprints) == 1 && all[name].Next == ""
 			}
-			switch err := t.write(a.Out); {
+			switch err := printf(a.Out, "%s", t.String()); {
 			case err != nil || ended:
 				return err
 			case pending == "":

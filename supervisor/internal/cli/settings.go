@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -37,10 +36,7 @@ for the whole cluster. A value in postgres.default_parameters does not.`,
 		if err != nil {
 			return err
 		}
-		if done, err := f.writeStructured(a.Out, s); done {
-			return err
-		}
-		return a.writeParameters(s)
+		return f.write(a.Out, s, a.describeParameters(s))
 	}
 	c.AddCommand(
 		a.setCommand(),
@@ -53,29 +49,23 @@ for the whole cluster. A value in postgres.default_parameters does not.`,
 }
 
 func (a *App) fetchSettings(ctx context.Context) (*rest.Client, *api.Settings, error) {
-	client, err := a.supervisorClient()
-	if err != nil {
-		return nil, nil, err
-	}
-	var s api.Settings
-	err = client.Get(ctx, "/v1/settings", &s)
-	return client, &s, err
+	return fetch[api.Settings](ctx, a.supervisorClient, "/v1/settings")
 }
 
-// writeParameters writes the parameters in force, and which members use others.
-func (a *App) writeParameters(s *api.Settings) error {
+// describeParameters lists the parameters in force, and which members use others.
+func (a *App) describeParameters(s *api.Settings) string {
 	if len(s.Parameters) == 0 {
-		return printLines(a.Out, "no parameters are set for the whole cluster")
+		return "no parameters are set for the whole cluster\n"
 	}
 	t := &table{head: []string{"Parameter", "Value"}, colour: a.useColour()}
 	for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
 		t.addRow(name, s.Parameters[name])
 	}
-	return cmp.Or(t.write(a.Out), a.writeExceptions(s))
+	return t.String() + describeExceptions(s)
 }
 
-// writeExceptions writes which members do not use the parameters in force.
-func (a *App) writeExceptions(s *api.Settings) error {
+// describeExceptions says which members do not use the parameters in force.
+func describeExceptions(s *api.Settings) string {
 	var lines []string
 	for _, m := range s.Members {
 		switch {
@@ -85,7 +75,7 @@ func (a *App) writeExceptions(s *api.Settings) error {
 			lines = append(lines, m.Name+": "+ownParametersText(m.Own))
 		}
 	}
-	return printLines(a.Out, lines...)
+	return asLines(lines...)
 }
 
 // ownParametersText says that a member uses its own values of parameters.
@@ -229,15 +219,15 @@ func (a *App) changeSettings(ctx context.Context, client *rest.Client, before *a
 	}
 	switch {
 	case r.State != "pending":
-		return printLines(a.Out, "nothing to change")
+		return printf(a.Out, "nothing to change\n")
 	case change.DryRun:
-		return printLines(a.Out, "PostgreSQL accepts these settings; nothing was changed")
+		return printf(a.Out, "PostgreSQL accepts these settings; nothing was changed\n")
 	}
 	now, err := awaitSettings(ctx, client, r)
 	if err != nil {
 		return err
 	}
-	return cmp.Or(printf(a.Out, "revision %d is in force\n", r.Number), a.writeExceptions(now))
+	return printf(a.Out, "revision %d is in force\n%s", r.Number, describeExceptions(now))
 }
 
 // writeSettingsChange waits until the members use a change, and writes the new revision as JSON or
@@ -249,8 +239,7 @@ func (a *App) writeSettingsChange(ctx context.Context, client *rest.Client, answ
 		}
 		answer.Revision.State = "done"
 	}
-	_, err := change.format.writeStructured(a.Out, answer)
-	return err
+	return change.format.write(a.Out, answer, "")
 }
 
 const (
@@ -306,7 +295,7 @@ func writeDifference(w io.Writer, before, after map[string]string) error {
 			lines = append(lines, "+ "+name+" = "+makePrintable(is))
 		}
 	}
-	return printLines(w, lines...)
+	return printf(w, "%s", asLines(lines...))
 }
 
 func (a *App) settingsHistoryCommand() *cobra.Command {
@@ -315,9 +304,6 @@ func (a *App) settingsHistoryCommand() *cobra.Command {
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		_, s, err := a.fetchSettings(c.Context())
 		if err != nil {
-			return err
-		}
-		if done, err := f.writeStructured(a.Out, s); done {
 			return err
 		}
 		t := &table{
@@ -331,7 +317,7 @@ func (a *App) settingsHistoryCommand() *cobra.Command {
 			}
 			t.addRow(strconv.FormatUint(r.Number, 10), state, formatTime(r.At), r.By, r.Reason, r.Result)
 		}
-		return t.write(a.Out)
+		return f.write(a.Out, s, t.String())
 	}
 	return c
 }

@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -254,12 +253,10 @@ func (r *setupRun) confirmWrite(ctx context.Context) error {
 // reportFiles prints which files were written and what to do next.
 func (r *setupRun) reportFiles(files []setup.File) error {
 	next := r.plan.NextSteps(r.owner)
-	if done, err := r.format.writeStructured(r.app.Out, struct {
+	report := struct {
 		Files []setup.File `json:"files"`
 		Next  []setup.Step `json:"next"`
-	}{files, next}); done {
-		return err
-	}
+	}{files, next}
 	t := &table{head: []string{"File", "Mode", "Owner", "State"}}
 	for _, f := range files {
 		state := "written"
@@ -271,7 +268,7 @@ func (r *setupRun) reportFiles(files []setup.File) error {
 		}
 		t.addRow(f.Path, f.Mode, f.Owner, state)
 	}
-	return cmp.Or(t.write(r.app.Out), printf(r.app.Out, "%s", describeSteps(next)))
+	return r.format.write(r.app.Out, report, t.String()+describeSteps(next))
 }
 
 func describeSteps(steps []setup.Step) (text string) {

@@ -57,8 +57,7 @@ func (r *setupRun) apply(ctx context.Context, plan *provision.Plan, site provisi
 		}
 		o.writeEnd(progress, site)
 	}
-	_, failed := r.format.writeStructured(r.app.Out, o)
-	return cmp.Or(err, failed)
+	return cmp.Or(err, r.format.write(r.app.Out, o, ""))
 }
 
 func (o outcome) writePlan(w io.Writer) {

@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -20,10 +19,10 @@ var clientsDuringStage = map[string]string{
 	"let go": "clients of poolers wait",
 }
 
-// showHandover prints how long each stage took.
-func (a *App) showHandover(h *api.Handover) error {
+// describeHandover says how long each stage took.
+func describeHandover(h *api.Handover) string {
 	if h == nil {
-		return nil
+		return ""
 	}
 	t := &table{head: []string{"Stage", "Took", "Meanwhile"}}
 	for _, s := range h.Stages {
@@ -31,7 +30,7 @@ func (a *App) showHandover(h *api.Handover) error {
 			t.addRow(s.Name, formatMilliseconds(s.Seconds), clientsDuringStage[s.Name])
 		}
 	}
-	return cmp.Or(t.write(a.Out), printLines(a.Out, describeGap(h)))
+	return t.String() + asLines(describeGap(h))
 }
 
 func describeGap(h *api.Handover) string {
@@ -54,13 +53,10 @@ func (a *App) showForecast(ctx context.Context, c *rest.Client, before *api.Stat
 	if err != nil {
 		return err
 	}
-	if done, err := f.writeStructured(a.Out, *out); done {
-		return err
-	}
-	if !out.Possible {
+	if f.isText() && !out.Possible {
 		return codedErrorf(ExitRefused, "a switchover from %s is not possible: %s", out.Leader, out.Blocker)
 	}
-	return printf(a.Out, "%s\n", makeLinesPrintable(strings.Join(describeForecast(out), "\n")))
+	return f.write(a.Out, *out, makeLinesPrintable(strings.Join(describeForecast(out), "\n"))+"\n")
 }
 
 // fetchForecast asks the leader what a switchover would do.

@@ -4,7 +4,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -57,7 +56,7 @@ func makeLinesPrintable(s string) string {
 	return strings.Join(lines, "\n")
 }
 
-func (t *table) write(w io.Writer) error {
+func (t *table) String() string {
 	widths := t.columnWidths()
 	var text strings.Builder
 	text.WriteString(t.formatLine(t.head, widths, bold))
@@ -68,7 +67,7 @@ func (t *table) write(w io.Writer) error {
 		}
 		text.WriteString(t.formatLine(row, widths, escape))
 	}
-	return printf(w, "%s", text.String())
+	return text.String()
 }
 
 // columnWidths returns the widths of the columns, and -1 for a column that is left out.

@@ -93,19 +93,12 @@ func (t *topSource) Look(ctx context.Context) (top.Snapshot, error) {
 	for _, text := range openProblems(s, answers) {
 		snap.Problems = append(snap.Problems, makePrintable(text))
 	}
-	for _, e := range rest.MergeEvents(rest.AskAll[api.EventList](ctx, t.clientsOf(answers), "/v1/events")) {
+	answering := maps.Clone(clients)
+	maps.DeleteFunc(answering, func(name string, _ *rest.Client) bool { return answers[name] == nil })
+	for _, e := range rest.MergeEvents(rest.AskAll[api.EventList](ctx, answering, "/v1/events")) {
 		snap.Events = append(snap.Events, top.Event{At: e.At, Text: makePrintable(e.Text)})
 	}
 	return snap, nil
-}
-
-// clientsOf returns the clients of the members that have just answered.
-func (t *topSource) clientsOf(answers map[string]*api.Status) map[string]*rest.Client {
-	out := map[string]*rest.Client{}
-	for name := range answers {
-		out[name] = t.clients[name]
-	}
-	return out
 }
 
 // newestStatus returns the answer of the member that knows the newest epoch. If several members

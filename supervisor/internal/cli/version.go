@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"fmt"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -17,10 +18,7 @@ func (a *App) versionCommand() *cobra.Command {
 			Go       string `json:"go"`
 			Platform string `json:"platform"`
 		}{a.Version, runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
-		if done, err := f.writeStructured(a.Out, v); done {
-			return err
-		}
-		return printf(a.Out, "pgvigil %s (%s, %s)\n", v.Version, v.Go, v.Platform)
+		return f.write(a.Out, v, fmt.Sprintf("pgvigil %s (%s, %s)\n", v.Version, v.Go, v.Platform))
 	}
 	return c
 }

@@ -88,8 +88,5 @@ func (a *App) watchEvents(ctx context.Context, f *format, since cluster.Epoch) e
 }
 
 func (a *App) printEvent(f *format, e api.Event) error {
-	if done, err := f.writeStructured(a.Out, e); done {
-		return err
-	}
-	return printf(a.Out, "%s  epoch %d  %s\n", e.At.UTC().Format("2006-01-02 15:04:05.000Z"), e.Epoch, makePrintable(e.Text))
+	return f.write(a.Out, e, fmt.Sprintf("%s  epoch %d  %s\n", e.At.UTC().Format("2006-01-02 15:04:05.000Z"), e.Epoch, makePrintable(e.Text)))
 }

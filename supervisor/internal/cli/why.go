@@ -3,9 +3,7 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -43,10 +41,7 @@ A table shows the latest decisions. pgvigil rules prints all rules.`,
 			return err
 		}
 		w.Recent = w.Recent[max(0, len(w.Recent)-max(*count, 0)):]
-		if done, err := f.writeStructured(a.Out, w); done {
-			return err
-		}
-		return cmp.Or(printf(a.Out, "%s", describeDecision(w)), a.writeRecent(a.Out, w.Recent))
+		return f.write(a.Out, w, describeDecision(w)+a.describeRecent(w.Recent))
 	}
 	a.completeMembers(c, "member")
 	return c
@@ -89,9 +84,9 @@ func describeDecision(why api.Why) string {
 	return b.String()
 }
 
-func (a *App) writeRecent(w io.Writer, recent []api.Decision) error {
+func (a *App) describeRecent(recent []api.Decision) string {
 	if len(recent) == 0 {
-		return nil
+		return ""
 	}
 	t := &table{
 		head:   []string{"When", "Epoch", "Rule", "Plan", "Why"},
@@ -101,7 +96,7 @@ func (a *App) writeRecent(w io.Writer, recent []api.Decision) error {
 	for _, d := range recent {
 		t.addRow(formatTime(d.At), fmt.Sprint(d.Epoch), d.Rule, formatPlan(d.Plan), d.Sentence)
 	}
-	return cmp.Or(printLines(w, ""), t.write(w))
+	return "\n" + t.String()
 }
 
 func formatPlan(plan []string) string {
