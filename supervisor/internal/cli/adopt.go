@@ -5,7 +5,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -88,7 +87,7 @@ func (a *App) planAdoption(ctx context.Context, f *format) error {
 			return err
 		}
 	}
-	preview, hindrances, err := a.previewAdoption(ctx, cfg)
+	preview, hindrances, err := previewAdoption(ctx, cfg)
 	if err != nil {
 		return err
 	}
@@ -110,11 +109,13 @@ func (a *App) planAdoption(ctx context.Context, f *format) error {
 }
 
 // previewAdoption asks the PostgreSQL plugin what an adoption changes.
-func (a *App) previewAdoption(
+func previewAdoption(
 	ctx context.Context,
 	cfg *config.Config,
 ) (preview pluginhost.AdoptionPreview, hindrances []core.Hindrance, err error) {
-	err = a.withPlugin(ctx, cfg, pluginhost.KindPostgres, func(ctx context.Context, p *pluginhost.Probe, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
+	defer cancel()
+	diags, err := blocks.Use(ctx, cfg, cfg.Postgres, func(ctx context.Context, p *pluginhost.Probe, body []byte) error {
 		found, _, _, err := p.Examine(ctx, body)
 		if err == nil && pluginhost.HasErrors(found) {
 			err = errors.New("the plugin does not accept its block: run pgvigil config validate")
@@ -127,6 +128,9 @@ func (a *App) previewAdoption(
 		}
 		return err
 	})
+	if err == nil && diags.HasErrors() {
+		err = failure.Config{Diagnostics: diags}
+	}
 	return preview, hindrances, err
 }
 
@@ -140,26 +144,6 @@ func describeLaterLosses(found []api.Hindrance) string {
 		text += "  " + makePrintable(h.What) + "\n"
 	}
 	return text
-}
-
-// withPlugin starts a plugin of the configuration, and calls f with the plugin and its body.
-func (a *App) withPlugin(
-	ctx context.Context,
-	cfg *config.Config,
-	kind pluginhost.Kind,
-	f func(context.Context, *pluginhost.Probe, []byte) error,
-) error {
-	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
-	defer cancel()
-	i := slices.IndexFunc(cfg.Plugins(), func(b config.PluginBlock) bool { return b.Kind == string(kind) })
-	if i < 0 {
-		return usageErrorf("the configuration has no block %s", kind)
-	}
-	diags, err := blocks.Use(ctx, cfg, cfg.Plugins()[i], f)
-	if err == nil && diags.HasErrors() {
-		return failure.Config{Diagnostics: diags}
-	}
-	return err
 }
 
 func (a *App) describeAdoption(plan adoptionPlan) string {
