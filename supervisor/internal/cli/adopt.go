@@ -5,18 +5,16 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"log/slog"
-	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
 	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 // adoptionPlan is the output of adopt --plan as JSON or YAML.
@@ -89,7 +87,7 @@ func (a *App) planAdoption(ctx context.Context, f *format) error {
 			return err
 		}
 	}
-	preview, hindrances, err := a.previewAdoption(ctx, cfg)
+	preview, hindrances, err := previewAdoption(ctx, cfg)
 	if err != nil {
 		return err
 	}
@@ -103,10 +101,7 @@ func (a *App) planAdoption(ctx context.Context, f *format) error {
 	for _, h := range hindrances {
 		plan.Hindrances = append(plan.Hindrances, api.Hindrance(h))
 	}
-	done, err := f.writeStructured(a.Out, plan)
-	if !done {
-		err = errors.Join(a.writePlan(a.Out, plan), writeLaterLosses(a.Out, plan.Hindrances))
-	}
+	err = f.write(a.Out, plan, a.describeAdoption(plan)+describeLaterLosses(plan.Hindrances))
 	if err == nil && plan.LoginProblem != "" {
 		err = codedErrorf(ExitRefused, "pgvigil cannot log in to PostgreSQL: %s", plan.LoginProblem)
 	}
@@ -114,11 +109,13 @@ func (a *App) planAdoption(ctx context.Context, f *format) error {
 }
 
 // previewAdoption asks the PostgreSQL plugin what an adoption changes.
-func (a *App) previewAdoption(
+func previewAdoption(
 	ctx context.Context,
 	cfg *config.Config,
 ) (preview pluginhost.AdoptionPreview, hindrances []core.Hindrance, err error) {
-	err = a.withPlugin(ctx, cfg, pluginhost.KindPostgres, func(ctx context.Context, p *pluginhost.Probe, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
+	defer cancel()
+	diags, err := blocks.Use(ctx, cfg, cfg.Postgres, func(ctx context.Context, p *pluginhost.Probe, body []byte) error {
 		found, _, _, err := p.Examine(ctx, body)
 		if err == nil && pluginhost.HasErrors(found) {
 			err = errors.New("the plugin does not accept its block: run pgvigil config validate")
@@ -131,68 +128,37 @@ func (a *App) previewAdoption(
 		}
 		return err
 	})
+	if err == nil && diags.HasErrors() {
+		err = failure.Config{Diagnostics: diags}
+	}
 	return preview, hindrances, err
 }
 
-// writeLaterLosses prints what the restart after an adoption would interrupt or lose.
-func writeLaterLosses(w io.Writer, found []api.Hindrance) error {
+// describeLaterLosses says what the restart after an adoption would interrupt or lose.
+func describeLaterLosses(found []api.Hindrance) string {
 	if len(found) == 0 {
-		return nil
+		return ""
 	}
 	text := "At the first restart or switchover:\n"
 	for _, h := range found {
 		text += "  " + makePrintable(h.What) + "\n"
 	}
-	_, err := io.WriteString(w, text)
-	return wrapOutput(err)
+	return text
 }
 
-// withPlugin starts a plugin of the configuration, and calls f with the plugin and its body.
-func (a *App) withPlugin(
-	ctx context.Context,
-	cfg *config.Config,
-	kind pluginhost.Kind,
-	f func(context.Context, *pluginhost.Probe, []byte) error,
-) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*pluginTimeout)
-	defer cancel()
-	i := slices.IndexFunc(cfg.Plugins(), func(b config.PluginBlock) bool { return b.Kind == string(kind) })
-	if i < 0 {
-		return usageErrorf("the configuration has no block %s", kind)
-	}
-	block := cfg.Plugins()[i]
-	probe := pluginhost.NewProbe(slog.New(slog.DiscardHandler), daemon.PluginSpecs(cfg)[i])
-	defer func() { err = errors.Join(err, probe.Close()) }()
-	if err := probe.Open(ctx); err != nil {
-		return err
-	}
-	body, _, diags, err := daemon.CheckBody(ctx, cfg, block, daemon.ProbedPlugin{Probe: probe})
-	if err != nil {
-		return err
-	}
-	if diags.HasErrors() {
-		return a.reportUnusableConfig(diags)
-	}
-	return f(ctx, probe, body)
-}
-
-func (a *App) writePlan(w io.Writer, plan adoptionPlan) error {
+func (a *App) describeAdoption(plan adoptionPlan) string {
+	var lines []string
 	if len(plan.MissingHBALines) > 0 {
-		if _, err := fmt.Fprintln(w, "First add these lines at the top of pg_hba.conf, and reload PostgreSQL:"); err != nil {
-			return wrapOutput(err)
-		}
-		for _, line := range plan.MissingHBALines {
-			if _, err := fmt.Fprintf(w, "  %s\n", makePrintable(line)); err != nil {
-				return wrapOutput(err)
-			}
-		}
+		lines = append(lines, "First add these lines at the top of pg_hba.conf, and reload PostgreSQL:")
+	}
+	for _, line := range plan.MissingHBALines {
+		lines = append(lines, "  "+line)
 	}
 	if plan.LoginProblem != "" {
-		return nil
+		return asLines(lines...)
 	}
 	if len(plan.Settings) == 0 {
-		_, err := fmt.Fprintln(w, "No setting of PostgreSQL changes.")
-		return wrapOutput(err)
+		return asLines(lines...) + "No setting of PostgreSQL changes.\n"
 	}
 	t := &table{head: []string{"Setting", "Now", "Then", "When"}, colour: a.useColour()}
 	for _, s := range plan.Settings {
@@ -202,5 +168,5 @@ func (a *App) writePlan(w io.Writer, plan adoptionPlan) error {
 		}
 		t.addRow(s.Name, s.Now, s.Then, when)
 	}
-	return t.write(w)
+	return asLines(lines...) + t.String()
 }

@@ -5,15 +5,15 @@ package cli
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/authority"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
 )
 
 func (a *App) certificatesCommand() *cobra.Command {
@@ -45,16 +45,13 @@ fingerprint of the authority must be the same on all hosts.`,
 		}
 		found, err := authority.Read(cfg.Certificates.Directory)
 		if err != nil {
-			return codedErrorf(ExitError, "%w", err)
-		}
-		if done, err := f.writeStructured(a.Out, found); done {
 			return err
 		}
 		t := &table{head: []string{"File", "For", "Valid until", "SHA-256", "Names"}}
 		for _, x := range found {
 			t.addRow(x.File, x.For, x.Until.Format(time.DateTime), x.Fingerprint, strings.Join(x.Names, " "))
 		}
-		return t.write(a.Out)
+		return f.write(a.Out, found, t.String())
 	}
 	return c
 }
@@ -68,7 +65,7 @@ func (a *App) certificatesRenewCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			written, err := makeCertificates(cfg)
+			written, err := provision.MakeCertificates(cfg)
 			if err == nil && !written {
 				fmt.Fprintln(a.Err, "The certificates are up to date.")
 			}
@@ -95,16 +92,13 @@ changed the secret of the cluster, run the command again.`,
 		if err != nil {
 			return err
 		}
-		owner := daemon.Account{UID: os.Geteuid(), GID: os.Getegid()}
+		owner := account.Account{UID: os.Geteuid(), GID: os.Getegid()}
 		if user != "" {
-			if owner, err = daemon.FindUser(user); err != nil {
+			if owner, err = account.Find(user); err != nil {
 				return usageErrorf("--user %s: %w", user, err)
 			}
 		}
-		if err := cfg.CertificateKeeper().ExportFiles(args[0], owner.UID, owner.GID); err != nil {
-			return codedErrorf(ExitError, "%w", err)
-		}
-		return nil
+		return cfg.CertificateKeeper().ExportFiles(args[0], owner.UID, owner.GID)
 	}
 	return c
 }
@@ -120,27 +114,4 @@ func (a *App) loadCertificateConfig() (*config.Config, error) {
 		return nil, usageErrorf("%s has no certificates block, so pgvigil makes no certificates", path)
 	}
 	return cfg, nil
-}
-
-// makeCertificates creates the certificates with the rights of the user who runs the supervisor and
-// PostgreSQL. The result written is true if a file was missing or had to be replaced.
-func makeCertificates(cfg *config.Config) (written bool, err error) {
-	owner, err := daemon.FindUser(cfg.Server.User)
-	if os.Geteuid() == 0 && err != nil {
-		return false, codedErrorf(ExitError, "%w", err)
-	}
-	keeper := cfg.CertificateKeeper()
-	if _, missing := os.Stat(keeper.Directory); missing != nil {
-		if err := owner.MakeDir(filepath.Dir(keeper.Directory)); err != nil {
-			return false, codedErrorf(ExitPermission, "%w", err)
-		}
-	}
-	err = owner.WithFileRights(func() (err error) {
-		written, err = keeper.RenewFiles(time.Now())
-		return err
-	})
-	if err != nil {
-		return written, codedErrorf(ExitError, "%w", err)
-	}
-	return written, nil
 }

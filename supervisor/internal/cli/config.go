@@ -3,14 +3,14 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
+	"github.com/pgvigil/pgvigil/supervisor/internal/report/failure"
 )
 
 func (a *App) configCommand() *cobra.Command {
@@ -38,7 +38,7 @@ The exit code is 0 if the supervisor can use the configuration, and 2 otherwise.
 			path, _ := a.configPath()
 			paths = []string{path}
 		}
-		diags := validateConfig(c.Context(), !*noPlugins, paths...)
+		diags := blocks.Validate(c.Context(), !*noPlugins, paths...)
 		if err := writeDiagnostics(a.Out, diags, f.value, a.useColour()); err != nil {
 			return err
 		}
@@ -51,18 +51,6 @@ The exit code is 0 if the supervisor can use the configuration, and 2 otherwise.
 		return nil
 	}
 	return c
-}
-
-// validateConfig checks configurations as the supervisor does when it starts.
-func validateConfig(ctx context.Context, plugins bool, paths ...string) *config.Diagnostics {
-	cfg, diags := config.Load(paths...)
-	if cfg != nil && plugins {
-		_, found := cfg.ReadSecrets()
-		diags.Merge(found)
-		diags.Merge(cfg.CheckCertificates(time.Now()))
-		checkPlugins(ctx, cfg, diags)
-	}
-	return diags
 }
 
 func writeDiagnostics(w io.Writer, diags *config.Diagnostics, format string, colour bool) error {
@@ -90,8 +78,7 @@ shows no passwords.`,
 		if err != nil {
 			return err
 		}
-		_, err = f.writeStructured(a.Out, describeConfig(cfg))
-		return err
+		return f.write(a.Out, describeConfig(cfg), "")
 	}
 	return c
 }
@@ -105,7 +92,7 @@ func (a *App) loadConfig(paths []string) (*config.Config, []string, error) {
 	}
 	cfg, diags := config.Load(paths...)
 	if cfg == nil {
-		return nil, paths, a.reportUnusableConfig(diags)
+		return nil, paths, failure.Config{Diagnostics: diags}
 	}
 	return cfg, paths, nil
 }
@@ -116,16 +103,7 @@ func (a *App) loadHostConfig() (*config.Config, string, error) {
 	path, _ := a.configPath()
 	cfg, diags := (&config.Loader{DCSOnly: true}).Load(path)
 	if cfg == nil {
-		return nil, path, a.reportUnusableConfig(diags)
+		return nil, path, failure.Config{Diagnostics: diags}
 	}
 	return cfg, path, nil
-}
-
-// reportUnusableConfig prints what is wrong with a configuration. It returns the error for the exit
-// code.
-func (a *App) reportUnusableConfig(diags *config.Diagnostics) error {
-	if err := diags.WriteText(a.Err, a.useColour()); err != nil {
-		return err
-	}
-	return silentExit(ExitUsage)
 }

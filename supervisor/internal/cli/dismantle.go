@@ -13,7 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
@@ -51,26 +53,22 @@ end. So first let the clients connect to PostgreSQL directly.`,
 }
 
 func (a *App) dismantle(ctx context.Context, o dismantleOptions) error {
-	client, before, err := a.clientWithStatus(ctx)
+	client, before, err := a.connectWithStatus(ctx)
 	if err != nil {
 		return err
 	}
 	var plan api.Dismantling
 	path := "/v1/cluster?name=" + url.QueryEscape(before.Cluster.Name)
-	if err := client.sendChange(ctx, http.MethodDelete, path+"&dry_run=true", nil, &plan); err != nil {
+	if err := client.Send(ctx, http.MethodDelete, path+"&dry_run=true", nil, &plan); err != nil {
 		return err
 	}
 	if o.dryRun {
-		if done, err := o.format.writeStructured(a.Out, plan); done || err != nil {
-			return err
-		}
-		_, err := fmt.Fprint(a.Out, describeDismantling(plan))
-		return wrapOutput(err)
+		return o.format.write(a.Out, plan, describeDismantling(plan))
 	}
 	if err := a.confirmDismantling(o, plan); err != nil {
 		return err
 	}
-	if err := client.sendChange(ctx, http.MethodDelete, path, nil, &plan); err != nil {
+	if err := client.Send(ctx, http.MethodDelete, path, nil, &plan); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
@@ -79,12 +77,8 @@ func (a *App) dismantle(ctx context.Context, o dismantleOptions) error {
 	if err := a.awaitDismantled(ctx, client, before, began); err != nil {
 		return err
 	}
-	if done, err := o.format.writeStructured(a.Out, plan); done || err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(a.Out, "cluster %s dismantled: PostgreSQL of %s runs without pgvigil (%.2f s)\n",
-		makePrintable(plan.Cluster), makePrintable(plan.Keep), time.Since(began).Seconds())
-	return wrapOutput(err)
+	return o.format.write(a.Out, plan, fmt.Sprintf("cluster %s dismantled: PostgreSQL of %s runs without pgvigil (%.2f s)\n",
+		makePrintable(plan.Cluster), makePrintable(plan.Keep), time.Since(began).Seconds()))
 }
 
 // describeDismantling says in lines what happens, in the right order.
@@ -129,11 +123,9 @@ const silenceAtEnd = 15 * time.Second
 
 // awaitDismantled waits until the last supervisor says that it has left, and prints which members
 // have left before.
-func (a *App) awaitDismantled(ctx context.Context, client *client, last *api.Status, began time.Time) error {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
+func (a *App) awaitDismantled(ctx context.Context, client *rest.Client, last *api.Status, began time.Time) error {
 	for begun, answered := false, began; ; {
-		s, err := client.fetchStatus(ctx)
+		s, err := client.Status(ctx)
 		if err == nil {
 			answered = time.Now()
 		}
@@ -149,19 +141,15 @@ func (a *App) awaitDismantled(ctx context.Context, client *client, last *api.Sta
 		default:
 			begun = begun || s.Cluster.Dismantling != ""
 			for _, m := range last.Members {
-				if findMember(s, m.Name) == nil {
+				if rest.FindMember(s, m.Name) == nil {
 					fmt.Fprintf(a.Err, "%6.2fs  %s has left\n", time.Since(began).Seconds(), makePrintable(m.Name))
 				}
 			}
 			last = s
 		}
-		select {
-		case <-ctx.Done():
-			if ctx.Err() == context.DeadlineExceeded {
-				return codedErrorf(ExitTimeout, "the cluster is not dismantled yet. This goes on, and pgvigil list shows its state")
-			}
-			return codedErrorf(ExitError, "interrupted, but this goes on: pgvigil list shows its state")
-		case <-tick.C:
+		if !sleep.WithContext(ctx, pollInterval) {
+			return stoppedWaiting(ctx, "the cluster is not dismantled yet. This goes on, and pgvigil list shows its state",
+				"this goes on: pgvigil list shows its state")
 		}
 	}
 }

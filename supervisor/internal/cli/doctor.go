@@ -5,12 +5,13 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/doctor"
 )
@@ -57,9 +58,8 @@ not change the exit code.`,
 				e.Warnings++
 			}
 		}
-		done, err := f.writeStructured(a.Out, e)
-		if !done {
-			err = writeFindings(a.Out, findings, a.useColour())
+		err = f.write(a.Out, e, describeFindings(findings, a.useColour()))
+		if f.isText() {
 			fmt.Fprintf(a.Err, "\nErrors: %d, warnings: %d.\n", e.Errors, e.Warnings)
 		}
 		if err == nil && e.Errors > 0 {
@@ -79,9 +79,9 @@ func (a *App) runDoctor(ctx context.Context) ([]doctor.Finding, error) {
 	if cfg == nil {
 		return doctor.FromDiagnostics(diags), nil
 	}
-	var account error
+	var dropped error
 	if a.DropPrivileges != nil {
-		account = a.DropPrivileges(cfg.Server.User)
+		dropped = a.DropPrivileges(cfg.Server.User)
 	}
 	_, found := cfg.ReadSecrets()
 	diags.Merge(found)
@@ -89,36 +89,28 @@ func (a *App) runDoctor(ctx context.Context) ([]doctor.Finding, error) {
 	d := &doctor.Doctor{
 		Config:       cfg,
 		Diagnostics:  diags,
-		AccountError: account,
-		Status:       func(ctx context.Context) (*api.Status, error) { return a.localStatus(ctx, cfg, path) },
+		AccountError: dropped,
+		Status: func(ctx context.Context) (*api.Status, error) {
+			return rest.HostStatus(ctx, cfg, path, a.connection.tls)
+		},
 	}
 	fmt.Fprintln(a.Err, "Checking this host. This takes some seconds.")
-	r := &renderer{app: a}
-	r.use(cfg, path)
-	return append(d.Run(ctx), r.findMisfits(ctx)...), nil
+	return append(d.Run(ctx), a.productsOf(cfg, path).Misfits(ctx)...), nil
 }
 
-// writeFindings writes the findings, grouped by topic.
-func writeFindings(w io.Writer, all []doctor.Finding, colour bool) error {
-	topic := ""
-	for _, f := range all {
-		if f.Topic != topic {
-			topic = f.Topic
-			if _, err := fmt.Fprintf(w, "\n%s\n", topic); err != nil {
-				return wrapOutput(err)
-			}
+// describeFindings lists the findings, grouped by topic.
+func describeFindings(all []doctor.Finding, colour bool) string {
+	var text strings.Builder
+	for i, f := range all {
+		if i == 0 || f.Topic != all[i-1].Topic {
+			fmt.Fprintf(&text, "\n%s\n", f.Topic)
 		}
-		if _, err := fmt.Fprintf(w, "  %s %s\n", formatSeverity(f.Severity, colour), makePrintable(f.Found)); err != nil {
-			return wrapOutput(err)
-		}
-		if f.Change == "" {
-			continue
-		}
-		if _, err := fmt.Fprintf(w, "          ⇒ %s\n", makePrintable(f.Change)); err != nil {
-			return wrapOutput(err)
+		fmt.Fprintf(&text, "  %s %s\n", formatSeverity(f.Severity, colour), makePrintable(f.Found))
+		if f.Change != "" {
+			fmt.Fprintf(&text, "          ⇒ %s\n", makePrintable(f.Change))
 		}
 	}
-	return nil
+	return text.String()
 }
 
 // formatSeverity formats a severity, padded so that the findings are aligned.

@@ -11,7 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 func (a *App) forgetCommand() *cobra.Command {
@@ -44,15 +46,11 @@ supervisor again, the member joins the cluster again.`,
 		if err != nil {
 			return err
 		}
-		if done, err := f.writeStructured(a.Out, answer); done {
-			return err
-		}
 		text := "%s was removed from the cluster\n"
 		if !answer.Forgotten {
 			text = "%s can be removed; nothing was changed\n"
 		}
-		_, err = fmt.Fprintf(a.Out, text, makePrintable(answer.Member))
-		return wrapOutput(err)
+		return f.write(a.Out, answer, fmt.Sprintf(text, makePrintable(answer.Member)))
 	}
 	return c
 }
@@ -63,33 +61,18 @@ const silenceTimeout = 20 * time.Second
 
 // forgetMember sends the request. While the request is refused and the supervisor of the member
 // does not answer, it sends the request again.
-func (a *App) forgetMember(ctx context.Context, c *client, name string, q url.Values) (out api.Forgotten, err error) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+func (a *App) forgetMember(ctx context.Context, c *rest.Client, name string, q url.Values) (out api.Forgotten, err error) {
 	for began, told := time.Now(), false; ; {
-		err = c.sendChange(ctx, http.MethodDelete, "/v1/members?"+q.Encode(), nil, &out)
-		if codeOf(err) != ExitRefused || time.Since(began) > silenceTimeout || !told && c.answers(ctx, name) {
+		err = c.Send(ctx, http.MethodDelete, "/v1/members?"+q.Encode(), nil, &out)
+		if codeOf(err) != ExitRefused || time.Since(began) > silenceTimeout || !told && c.Answers(ctx, name) {
 			return out, err
 		}
 		if !told {
 			fmt.Fprintf(a.Err, "waiting until the cluster does not need %s any more\n", makePrintable(name))
 		}
 		told = true
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, time.Second) {
 			return out, err
-		case <-tick.C:
 		}
 	}
-}
-
-// answers reports whether the supervisor of a member answers. It is true if the member does not
-// exist, because there is nothing to wait for.
-func (c *client) answers(ctx context.Context, name string) bool {
-	s, err := c.fetchStatus(ctx)
-	if err != nil || findMember(s, name) == nil {
-		return true
-	}
-	only, err := c.forEndpoint(findMember(s, name).API)
-	return err != nil || !isUnanswered(only.get(ctx, "/v1/status", new(api.Status)))
 }

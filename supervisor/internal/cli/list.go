@@ -14,7 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
 	"github.com/pgvigil/pgvigil/supervisor/internal/report/health"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
@@ -77,7 +79,7 @@ one line with figures, and the exit code is 0 (OK), 1 (WARNING), 2 (CRITICAL) or
 		if *watch {
 			return a.watchCluster(c.Context(), client, f, *interval)
 		}
-		s, err := client.fetchStatus(c.Context())
+		s, err := client.Status(c.Context())
 		if err != nil {
 			return err
 		}
@@ -91,29 +93,25 @@ one line with figures, and the exit code is 0 (OK), 1 (WARNING), 2 (CRITICAL) or
 
 // watchCluster shows the cluster again and again until the context ends. On a terminal, each view
 // replaces the previous one.
-func (a *App) watchCluster(ctx context.Context, client *client, f *format, interval time.Duration) error {
+func (a *App) watchCluster(ctx context.Context, client *rest.Client, f *format, interval time.Duration) error {
 	if interval < 100*time.Millisecond {
 		return usageErrorf("interval %s: must be at least 100ms", interval)
 	}
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
 	for {
 		if err := a.showOnce(ctx, client, f); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, interval) {
 			return nil
-		case <-tick.C:
 		}
 	}
 }
 
 // showOnce shows the cluster. If no supervisor answers, showOnce prints the reason and returns no
 // error, so that watching continues.
-func (a *App) showOnce(ctx context.Context, client *client, f *format) error {
+func (a *App) showOnce(ctx context.Context, client *rest.Client, f *format) error {
 	var page strings.Builder
-	s, err := client.fetchStatus(ctx)
+	s, err := client.Status(ctx)
 	switch {
 	case ctx.Err() != nil:
 		return nil
@@ -124,59 +122,39 @@ func (a *App) showOnce(ctx context.Context, client *client, f *format) error {
 	if err := a.showCluster(&page, s, f); err != nil {
 		return err
 	}
-	if a.OutTerminal && (f.value == "table" || f.value == "wide") {
-		_, err = fmt.Fprint(a.Out, "\x1b[H\x1b[2J", page.String())
-		return wrapOutput(err)
+	switch {
+	case !f.isText():
+		return printf(a.Out, "%s", page.String())
+	case a.OutTerminal:
+		return printf(a.Out, "\x1b[H\x1b[2J%s", page.String())
 	}
-	if f.value == "table" || f.value == "wide" {
-		page.WriteString("\n")
-	}
-	_, err = io.WriteString(a.Out, page.String())
-	return wrapOutput(err)
+	return printf(a.Out, "%s\n", page.String())
 }
 
 // showCluster writes the cluster in the chosen format.
 func (a *App) showCluster(w io.Writer, s *api.Status, f *format) error {
-	if done, err := f.writeStructured(w, s); done {
-		return err
-	}
-	for _, line := range headerLines(s) {
-		if _, err := fmt.Fprintln(w, makePrintable(line)); err != nil {
-			return wrapOutput(err)
-		}
-	}
 	t := memberTable(s, f.value == "wide")
 	t.colour = a.useColour()
-	if err := t.write(w); err != nil {
-		return err
-	}
+	var quorum []string
 	if line := quorumLine(s); line != "" {
-		if _, err := fmt.Fprintf(w, "\n%s\n", makePrintable(line)); err != nil {
-			return wrapOutput(err)
-		}
+		quorum = []string{"", line}
 	}
-	for _, text := range slices.Concat(clusterProblems(s), memberMessages(s), hostWarnings(s), pluginProblems(s), routersOfOthers(s)) {
-		if _, err := fmt.Fprintln(w, makePrintable(text)); err != nil {
-			return wrapOutput(err)
-		}
-	}
-	return writePlainText(w, s)
+	below := slices.Concat(quorum, clusterProblems(s), memberMessages(s), hostWarnings(s), pluginProblems(s), routersOfOthers(s), plainTextWarnings(s))
+	return f.write(w, s, asLines(headerLines(s)...)+t.String()+asLines(below...))
 }
 
-// writePlainText says which services of the member that responds are not protected by TLS.
-func writePlainText(w io.Writer, s *api.Status) error {
+// plainTextWarnings says which services of the member that responds are not protected by TLS.
+func plainTextWarnings(s *api.Status) []string {
 	if len(s.Self.PlainText) == 0 {
 		return nil
 	}
-	name := makePrintable(s.Self.Name)
-	text := name + " uses no certificates for " + makePrintable(phrase.Join(s.Self.PlainText, "and")) +
-		": everybody on the network can read and change the traffic (docs/configuration.md, certificates)\n"
+	lines := []string{s.Self.Name + " uses no certificates for " + phrase.Join(s.Self.PlainText, "and") +
+		": everybody on the network can read and change the traffic (docs/configuration.md, certificates)"}
 	if sendsPlainPassword(s) {
-		text += name + ": a false server can ask this version of PostgreSQL for the password of the replication role " +
-			"(docs/configuration.md, logins of the members)\n"
+		lines = append(lines, s.Self.Name+": a false server can ask this version of PostgreSQL for the password of the replication role "+
+			"(docs/configuration.md, logins of the members)")
 	}
-	_, err := io.WriteString(w, text)
-	return wrapOutput(err)
+	return lines
 }
 
 // sendsPlainPassword reports whether the PostgreSQL of the member that responds sends its password

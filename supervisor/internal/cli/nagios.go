@@ -55,7 +55,7 @@ func (a *App) checkForNagios(ctx context.Context, warning, critical string) erro
 	if err != nil {
 		return a.tellNagios(nagiosUnknown, err.Error(), "")
 	}
-	s, err := client.fetchStatus(ctx)
+	s, err := client.Status(ctx)
 	switch {
 	case err != nil && codeOf(err) == ExitPermission:
 		return a.tellNagios(nagiosUnknown, err.Error(), "")
@@ -73,11 +73,8 @@ func (a *App) tellNagios(state nagiosState, text, figures string) error {
 	if figures != "" {
 		line += " | " + figures
 	}
-	if _, err := fmt.Fprintln(a.Out, line); err != nil {
-		return wrapOutput(err)
-	}
-	if state == nagiosOK {
-		return nil
+	if err := printf(a.Out, "%s", asLines(line)); err != nil || state == nagiosOK {
+		return err
 	}
 	return silentExit(int(state))
 }

@@ -4,14 +4,18 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 // pollInterval is the time between two status requests while a command waits for an operation.
@@ -37,13 +41,13 @@ func (a *App) operationFlags(c *cobra.Command, timeout time.Duration) *operation
 	return o
 }
 
-// clientWithStatus returns a client and the current status of the cluster.
-func (a *App) clientWithStatus(ctx context.Context) (*client, *api.Status, error) {
+// connectWithStatus returns a client and the current status of the cluster.
+func (a *App) connectWithStatus(ctx context.Context) (*rest.Client, *api.Status, error) {
 	client, err := a.supervisorClient()
 	if err != nil {
 		return nil, nil, err
 	}
-	s, err := client.fetchStatus(ctx)
+	s, err := client.Status(ctx)
 	return client, s, err
 }
 
@@ -79,7 +83,7 @@ func (a *App) confirm(yes bool, question string, show func() error) error {
 // runOperation requests an operation and waits for its end.
 func (a *App) runOperation(
 	ctx context.Context,
-	client *client,
+	client *rest.Client,
 	o *operationOptions,
 	before *api.Status,
 	method, path string,
@@ -87,7 +91,7 @@ func (a *App) runOperation(
 ) error {
 	start := time.Now()
 	var accepted api.Accepted
-	if err := client.sendChange(ctx, method, path, body, &accepted); err != nil {
+	if err := client.Send(ctx, method, path, body, &accepted); err != nil {
 		return err
 	}
 	op := accepted.Operation
@@ -98,11 +102,7 @@ func (a *App) runOperation(
 		return a.showScheduled(op, o.format)
 	}
 	if !o.wait {
-		if done, err := o.format.writeStructured(a.Out, op); err != nil || done {
-			return err
-		}
-		_, err := fmt.Fprintf(a.Out, "%s accepted, operation %s\n", op.Kind, op.ID)
-		return wrapOutput(err)
+		return o.format.write(a.Out, op, fmt.Sprintf("%s accepted, operation %s\n", op.Kind, op.ID))
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
@@ -113,7 +113,7 @@ func (a *App) runOperation(
 // waiter follows an operation until it ends.
 type waiter struct {
 	app       *App
-	client    *client
+	client    *rest.Client
 	format    *format
 	operation *api.Operation
 	before    *api.Status
@@ -125,32 +125,29 @@ type waiter struct {
 }
 
 func (w *waiter) waitForEnd(ctx context.Context) error {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	for {
 		if done, err := w.pollOnce(ctx); done {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			if ctx.Err() == context.DeadlineExceeded {
-				return codedErrorf(
-					ExitTimeout,
-					"%s %s has not ended yet. It goes on, and pgvigil list shows its state",
-					w.operation.Kind,
-					w.operation.ID,
-				)
-			}
-			return codedErrorf(ExitError, "interrupted, but %s %s goes on", w.operation.Kind, w.operation.ID)
-		case <-tick.C:
+		if !sleep.WithContext(ctx, pollInterval) {
+			name := w.operation.Kind + " " + w.operation.ID
+			return stoppedWaiting(ctx, name+" has not ended yet. It goes on, and pgvigil list shows its state", name+" goes on")
 		}
 	}
+}
+
+// stoppedWaiting returns the error of a command whose context has ended: a timeout, or an interruption.
+func stoppedWaiting(ctx context.Context, timeout, goesOn string) error {
+	if ctx.Err() == context.DeadlineExceeded {
+		return codedErrorf(ExitTimeout, "%s", timeout)
+	}
+	return errors.New("interrupted, but " + goesOn)
 }
 
 // pollOnce asks for the status once and prints what has changed. It reports whether the operation
 // has ended.
 func (w *waiter) pollOnce(ctx context.Context) (bool, error) {
-	s, err := w.client.fetchStatus(ctx)
+	s, err := w.client.Status(ctx)
 	if err != nil {
 		if text := err.Error(); ctx.Err() == nil && text != w.lastError {
 			w.lastError = text
@@ -193,18 +190,11 @@ func (w *waiter) checkEnded(op *api.Operation) (bool, error) {
 	if op.State != "done" {
 		return true, codedErrorf(ExitError, "%s", text)
 	}
-	refused := w.reportSettings(op)
-	done, err := w.format.writeStructured(w.app.Out, op)
-	if err == nil && refused != "" {
-		err = codedErrorf(ExitError, "%s, but not all settings are in force: %s", op.Result, refused)
+	text = fmt.Sprintf("%s (%.2f s)\n%s", makePrintable(text), time.Since(w.start).Seconds(), describeHandover(op.Handover))
+	if refused := w.reportSettings(op); refused != "" {
+		return true, cmp.Or(w.format.write(w.app.Out, op, ""), fmt.Errorf("%s, but not all settings are in force: %s", op.Result, refused))
 	}
-	if err != nil || done {
-		return true, err
-	}
-	if _, err := fmt.Fprintf(w.app.Out, "%s (%.2f s)\n", makePrintable(text), time.Since(w.start).Seconds()); err != nil {
-		return true, wrapOutput(err)
-	}
-	return true, w.app.showHandover(op.Handover)
+	return true, w.format.write(w.app.Out, op, text)
 }
 
 // describeReplacement names the operation that replaced another operation.
@@ -241,7 +231,7 @@ func describeChanges(before, now *api.Status) []string {
 		}
 	}
 	for _, m := range now.Members {
-		was := findMember(before, m.Name)
+		was := rest.FindMember(before, m.Name)
 		if was == nil || was.State == m.State && was.Job == m.Job {
 			continue
 		}
@@ -252,13 +242,4 @@ func describeChanges(before, now *api.Status) []string {
 		out = append(out, text)
 	}
 	return out
-}
-
-func findMember(s *api.Status, name string) *api.Member {
-	for i := range s.Members {
-		if s.Members[i].Name == name {
-			return &s.Members[i]
-		}
-	}
-	return nil
 }

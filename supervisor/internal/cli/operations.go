@@ -8,12 +8,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 func (a *App) operationsCommand() *cobra.Command {
@@ -29,14 +30,11 @@ scheduled, and the last ones that have ended. Each operation has an ID.`,
 		if err != nil {
 			return err
 		}
-		if done, err := f.writeStructured(a.Out, list); done {
-			return err
-		}
 		t := &table{head: []string{"ID", "Operation", "State", "Requested", "By", "Result"}, colour: a.useColour()}
 		for _, op := range list.Operations {
 			t.addRow(op.ID, op.Description, op.State, formatTime(op.At), op.By, cmp.Or(op.Result, describeProgress(&op)))
 		}
-		return t.write(a.Out)
+		return f.write(a.Out, list, t.String())
 	}
 	c.AddCommand(a.showOperationCommand(), a.cancelByIDCommand(), a.waitOperationCommand())
 	return c
@@ -59,13 +57,8 @@ func describeProgress(op *api.Operation) string {
 	return fmt.Sprintf("%d of %d restarted", done, len(op.Steps))
 }
 
-func (a *App) fetchOperations(ctx context.Context) (*client, *api.OperationList, error) {
-	client, err := a.supervisorClient()
-	if err != nil {
-		return nil, nil, err
-	}
-	var list api.OperationList
-	return client, &list, client.get(ctx, "/v1/operations", &list)
+func (a *App) fetchOperations(ctx context.Context) (*rest.Client, *api.OperationList, error) {
+	return fetch[api.OperationList](ctx, a.supervisorClient, "/v1/operations")
 }
 
 // findOperation returns the operation with an ID.
@@ -97,9 +90,6 @@ func (a *App) showOperationCommand() *cobra.Command {
 }
 
 func (a *App) showOperation(op *api.Operation, f *format) error {
-	if done, err := f.writeStructured(a.Out, op); err != nil || done {
-		return err
-	}
 	lines := []string{"Operation: " + op.Description, "State:     " + op.State, "Requested: " + formatTime(op.At)}
 	if op.By != "" {
 		lines = append(lines, "By:        "+op.By)
@@ -117,13 +107,7 @@ func (a *App) showOperation(op *api.Operation, f *format) error {
 	if op.Result != "" {
 		lines = append(lines, "Result:    "+op.Result)
 	}
-	for i := range lines {
-		lines[i] = makePrintable(lines[i])
-	}
-	if _, err := fmt.Fprintln(a.Out, strings.Join(lines, "\n")); err != nil {
-		return wrapOutput(err)
-	}
-	return a.showHandover(op.Handover)
+	return f.write(a.Out, op, asLines(lines...)+describeHandover(op.Handover))
 }
 
 func (a *App) cancelByIDCommand() *cobra.Command {
@@ -142,15 +126,14 @@ func (a *App) cancelOperation(ctx context.Context, query string) error {
 		return err
 	}
 	var answer api.Accepted
-	if err := client.sendChange(ctx, http.MethodDelete, "/v1/operation"+query, nil, &answer); err != nil {
+	if err := client.Send(ctx, http.MethodDelete, "/v1/operation"+query, nil, &answer); err != nil {
 		return err
 	}
 	op := answer.Operation
 	if op == nil {
 		return codedErrorf(ExitError, "the supervisor has cancelled an operation, but its answer does not name the operation")
 	}
-	_, err = fmt.Fprintln(a.Out, makePrintable(fmt.Sprintf("%s %s: %s", op.Kind, op.ID, op.Result)))
-	return wrapOutput(err)
+	return printf(a.Out, "%s", asLines(fmt.Sprintf("%s %s: %s", op.Kind, op.ID, op.Result)))
 }
 
 func (a *App) waitOperationCommand() *cobra.Command {
@@ -182,8 +165,6 @@ ended in time.`,
 
 // awaitOperation returns an operation when it has ended. It goes on while no supervisor answers.
 func (a *App) awaitOperation(ctx context.Context, id string) (*api.Operation, error) {
-	tick := time.NewTicker(5 * pollInterval)
-	defer tick.Stop()
 	for known := false; ; {
 		_, list, err := a.fetchOperations(ctx)
 		switch {
@@ -196,13 +177,8 @@ func (a *App) awaitOperation(ctx context.Context, id string) (*api.Operation, er
 		case !known && ctx.Err() == nil:
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
-			if ctx.Err() != context.DeadlineExceeded {
-				return nil, codedErrorf(ExitError, "interrupted, but operation %s goes on", id)
-			}
-			return nil, codedErrorf(ExitTimeout, "operation %s has not ended yet. It goes on", id)
-		case <-tick.C:
+		if !sleep.WithContext(ctx, 5*pollInterval) {
+			return nil, stoppedWaiting(ctx, "operation "+id+" has not ended yet. It goes on", "operation "+id+" goes on")
 		}
 	}
 }

@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"fmt"
 	"net/http"
 
 	"github.com/spf13/cobra"
@@ -31,22 +30,20 @@ func (a *App) resumeCommand() *cobra.Command {
 
 func (a *App) pauseOrResume(pause bool, c *cobra.Command) *cobra.Command {
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		client, s, err := a.clientWithStatus(c.Context())
+		client, s, err := a.connectWithStatus(c.Context())
 		if err != nil {
 			return err
 		}
 		if s.Cluster.Paused == pause {
 			text := map[bool]string{true: "cluster %s is already paused\n", false: "cluster %s is not paused\n"}[pause]
-			_, err := fmt.Fprintf(a.Out, text, s.Cluster.Name)
-			return wrapOutput(err)
+			return printf(a.Out, text, s.Cluster.Name)
 		}
 		var answer struct{}
-		if err := client.sendChange(c.Context(), http.MethodPatch, "/config", map[string]bool{"pause": pause}, &answer); err != nil {
+		if err := client.Send(c.Context(), http.MethodPatch, "/config", map[string]bool{"pause": pause}, &answer); err != nil {
 			return err
 		}
 		text := map[bool]string{true: "cluster %s is now paused\n", false: "cluster %s is not paused any more\n"}[pause]
-		_, err = fmt.Fprintf(a.Out, text, s.Cluster.Name)
-		return wrapOutput(err)
+		return printf(a.Out, text, s.Cluster.Name)
 	}
 	return c
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/text/phrase"
 )
 
@@ -67,7 +68,7 @@ func (a *App) restartPostgres(ctx context.Context, f restartOptions) error {
 	case len(f.members) > 0 && f.all:
 		return usageErrorf("--all means all members: name no members")
 	}
-	client, before, err := a.clientWithStatus(ctx)
+	client, before, err := a.connectWithStatus(ctx)
 	if err != nil {
 		return err
 	}
@@ -91,7 +92,7 @@ func (a *App) restartPostgres(ctx context.Context, f restartOptions) error {
 	if err != nil {
 		return err
 	}
-	if len(plan.Hindrances) == 0 && plan.includes(before.Cluster.Leader) { // another member may have answered
+	if len(plan.Hindrances) == 0 && slices.Contains(restartedMembers(plan), before.Cluster.Leader) { // another member may have answered
 		plan.Hindrances = restartHindrances(ctx, client, before, f.inPlace)
 	}
 	if f.dryRun {
@@ -105,14 +106,14 @@ func (a *App) restartPostgres(ctx context.Context, f restartOptions) error {
 
 // confirmRestart asks whether to restart PostgreSQL now. First it names the work that a stop of the
 // leader interrupts. It returns an error if the restart is not to begin.
-func (a *App) confirmRestart(before *api.Status, plan *restartPlan, f restartOptions) error {
+func (a *App) confirmRestart(before *api.Status, plan *api.RestartPlan, f restartOptions) error {
 	if !plan.Possible {
 		return codedErrorf(ExitRefused, "%s", plan.Blocker)
 	}
 	if err := a.warnAbout(before.Cluster.Leader, plan.Hindrances, f.anyway || !f.operation.yes); err != nil {
 		return err
 	}
-	question := fmt.Sprintf("Restart PostgreSQL on %s?", phrase.Join(plan.members(), "and"))
+	question := fmt.Sprintf("Restart PostgreSQL on %s?", phrase.Join(restartedMembers(plan), "and"))
 	return a.confirmOperation(f.operation, before, question)
 }
 
@@ -121,11 +122,7 @@ func (a *App) confirmRestart(before *api.Status, plan *restartPlan, f restartOpt
 func (a *App) showNothingToRestart(f *format) error {
 	const why = "no setting waits for a restart"
 	plan := api.RestartPlan{APIVersion: api.Version, Blocker: why, Steps: []api.RestartStep{}}
-	if done, err := f.writeStructured(a.Out, plan); err != nil || done {
-		return err
-	}
-	_, err := fmt.Fprintln(a.Out, why)
-	return wrapOutput(err)
+	return f.write(a.Out, plan, asLines(why))
 }
 
 func (f restartOptions) body() map[string]any {
@@ -134,7 +131,7 @@ func (f restartOptions) body() map[string]any {
 
 // scheduleRestart requests a restart that begins later. It names what would stand in its way now,
 // but refuses nothing, because this may change.
-func (a *App) scheduleRestart(ctx context.Context, client *client, before *api.Status, f restartOptions) error {
+func (a *App) scheduleRestart(ctx context.Context, client *rest.Client, before *api.Status, f restartOptions) error {
 	body := f.body()
 	at, err := f.schedule.addTo(body)
 	if err != nil {
@@ -172,7 +169,7 @@ const refusedSettings = "PostgreSQL runs without settings that it refuses"
 func (w *waiter) reportSettings(op *api.Operation) string {
 	var refused []string
 	for _, step := range op.Steps {
-		was, m := findMember(w.before, step.Member), findMember(w.last, step.Member)
+		was, m := rest.FindMember(w.before, step.Member), rest.FindMember(w.last, step.Member)
 		switch {
 		case m == nil || was == nil:
 		case strings.HasPrefix(m.Message, refusedSettings) && m.Message != was.Message:
@@ -186,9 +183,7 @@ func (w *waiter) reportSettings(op *api.Operation) string {
 	return strings.Join(refused, "; ")
 }
 
-type restartPlan struct{ api.RestartPlan }
-
-func (p *restartPlan) members() []string {
+func restartedMembers(p *api.RestartPlan) []string {
 	names := make([]string, 0, len(p.Steps))
 	for _, s := range p.Steps {
 		names = append(names, s.Member)
@@ -196,28 +191,24 @@ func (p *restartPlan) members() []string {
 	return names
 }
 
-func (p *restartPlan) includes(member string) bool { return slices.Contains(p.members(), member) }
-
-func fetchRestartPlan(ctx context.Context, c *client, f restartOptions) (*restartPlan, error) {
+func fetchRestartPlan(ctx context.Context, c *rest.Client, f restartOptions) (*api.RestartPlan, error) {
 	query := url.Values{"member": f.members}
 	for name, set := range map[string]bool{"pending": f.pending, "in_place": f.inPlace, "anyway": f.anyway} {
 		if set {
 			query.Set(name, "true")
 		}
 	}
-	var out restartPlan
-	return &out, c.get(ctx, "/v1/restart?"+query.Encode(), &out.RestartPlan)
+	var out api.RestartPlan
+	return &out, c.Get(ctx, "/v1/restart?"+query.Encode(), &out)
 }
 
 // showRestartPlan prints what a restart would do. If the restart is not possible, it returns an
 // error.
-func (a *App) showRestartPlan(p *restartPlan, before *api.Status, f *format) error {
-	if done, err := f.writeStructured(a.Out, p.RestartPlan); err != nil || done {
-		return err
-	}
-	if !p.Possible {
+func (a *App) showRestartPlan(p *api.RestartPlan, before *api.Status, f *format) error {
+	if f.isText() && !p.Possible {
 		return codedErrorf(ExitRefused, "a restart is not possible: %s", p.Blocker)
 	}
+	var lines []string
 	for i, s := range p.Steps {
 		text := fmt.Sprintf("%d. PostgreSQL of %s restarts", i+1, s.Member)
 		switch {
@@ -226,14 +217,10 @@ func (a *App) showRestartPlan(p *restartPlan, before *api.Status, f *format) err
 		case s.Member == before.Cluster.Leader:
 			text += ", and there is no primary until it is back"
 		}
-		if _, err := fmt.Fprintln(a.Out, makePrintable(text)); err != nil {
-			return wrapOutput(err)
-		}
+		lines = append(lines, text)
 	}
 	for _, h := range p.Hindrances {
-		if _, err := fmt.Fprintln(a.Out, makePrintable(before.Cluster.Leader+": "+h.What)); err != nil {
-			return wrapOutput(err)
-		}
+		lines = append(lines, before.Cluster.Leader+": "+h.What)
 	}
-	return nil
+	return f.write(a.Out, p, asLines(lines...))
 }

@@ -4,7 +4,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,19 +26,15 @@ supervisor follows the first rule whose conditions hold.`,
 	markdown := c.Flags().Bool("markdown", false, "the same as --output markdown")
 	c.RunE = func(*cobra.Command, []string) error {
 		if *markdown || f.value == "markdown" {
-			_, err := io.WriteString(a.Out, core.RulesMarkdown())
-			return wrapOutput(err)
+			return printf(a.Out, "%s", core.RulesMarkdown())
 		}
 		rules := api.RuleTable()
-		if done, err := f.writeStructured(a.Out, rules); done {
-			return err
-		}
-		return writeRules(a.Out, rules)
+		return f.write(a.Out, rules, describeRules(rules))
 	}
 	return c
 }
 
-func writeRules(w io.Writer, rules api.Rules) error {
+func describeRules(rules api.Rules) string {
 	var b strings.Builder
 	for i, s := range rules.Sections {
 		if i > 0 {
@@ -57,8 +52,7 @@ func writeRules(w io.Writer, rules api.Rules) error {
 			)
 		}
 	}
-	_, err := io.WriteString(w, b.String())
-	return wrapOutput(err)
+	return b.String()
 }
 
 func joinConditions(conditions []string, none string) string {

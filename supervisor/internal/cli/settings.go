@@ -15,7 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 func (a *App) settingsCommand() *cobra.Command {
@@ -34,10 +36,7 @@ for the whole cluster. A value in postgres.default_parameters does not.`,
 		if err != nil {
 			return err
 		}
-		if done, err := f.writeStructured(a.Out, s); done {
-			return err
-		}
-		return a.writeParameters(s)
+		return f.write(a.Out, s, a.describeParameters(s))
 	}
 	c.AddCommand(
 		a.setCommand(),
@@ -49,49 +48,34 @@ for the whole cluster. A value in postgres.default_parameters does not.`,
 	return c
 }
 
-func (a *App) fetchSettings(ctx context.Context) (*client, *api.Settings, error) {
-	client, err := a.supervisorClient()
-	if err != nil {
-		return nil, nil, err
-	}
-	var s api.Settings
-	err = client.get(ctx, "/v1/settings", &s)
-	return client, &s, err
+func (a *App) fetchSettings(ctx context.Context) (*rest.Client, *api.Settings, error) {
+	return fetch[api.Settings](ctx, a.supervisorClient, "/v1/settings")
 }
 
-// writeParameters writes the parameters in force, and which members use others.
-func (a *App) writeParameters(s *api.Settings) error {
+// describeParameters lists the parameters in force, and which members use others.
+func (a *App) describeParameters(s *api.Settings) string {
 	if len(s.Parameters) == 0 {
-		_, err := fmt.Fprintln(a.Out, "no parameters are set for the whole cluster")
-		return wrapOutput(err)
+		return "no parameters are set for the whole cluster\n"
 	}
 	t := &table{head: []string{"Parameter", "Value"}, colour: a.useColour()}
 	for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
 		t.addRow(name, s.Parameters[name])
 	}
-	if err := t.write(a.Out); err != nil {
-		return err
-	}
-	return a.writeExceptions(s)
+	return t.String() + describeExceptions(s)
 }
 
-// writeExceptions writes which members do not use the parameters in force.
-func (a *App) writeExceptions(s *api.Settings) error {
+// describeExceptions says which members do not use the parameters in force.
+func describeExceptions(s *api.Settings) string {
+	var lines []string
 	for _, m := range s.Members {
-		var text string
 		switch {
 		case m.Revision != s.Revision:
-			text = fmt.Sprintf("%s does not use revision %d yet\n", m.Name, s.Revision)
+			lines = append(lines, fmt.Sprintf("%s does not use revision %d yet", m.Name, s.Revision))
 		case len(m.Own) > 0:
-			text = m.Name + ": " + ownParametersText(m.Own) + "\n"
-		default:
-			continue
-		}
-		if _, err := fmt.Fprint(a.Out, makeLinesPrintable(text)); err != nil {
-			return wrapOutput(err)
+			lines = append(lines, m.Name+": "+ownParametersText(m.Own))
 		}
 	}
-	return nil
+	return asLines(lines...)
 }
 
 // ownParametersText says that a member uses its own values of parameters.
@@ -219,9 +203,9 @@ func parseSetting(arg string) (name string, value *string, err error) {
 
 // changeSettings requests a change, waits until the members use it, and shows the difference. The
 // argument before contains the settings that the change is based on.
-func (a *App) changeSettings(ctx context.Context, client *client, before *api.Settings, change settingsChange) error {
+func (a *App) changeSettings(ctx context.Context, client *rest.Client, before *api.Settings, change settingsChange) error {
 	var answer api.SettingsChanged
-	if err := client.sendChange(ctx, http.MethodPatch, "/v1/settings?wait=false", change, &answer); err != nil {
+	if err := client.Send(ctx, http.MethodPatch, "/v1/settings?wait=false", change, &answer); err != nil {
 		return err
 	}
 	if change.format.value != "text" {
@@ -235,33 +219,27 @@ func (a *App) changeSettings(ctx context.Context, client *client, before *api.Se
 	}
 	switch {
 	case r.State != "pending":
-		_, err := fmt.Fprintln(a.Out, "nothing to change")
-		return wrapOutput(err)
+		return printf(a.Out, "nothing to change\n")
 	case change.DryRun:
-		_, err := fmt.Fprintln(a.Out, "PostgreSQL accepts these settings; nothing was changed")
-		return wrapOutput(err)
+		return printf(a.Out, "PostgreSQL accepts these settings; nothing was changed\n")
 	}
 	now, err := awaitSettings(ctx, client, r)
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintf(a.Out, "revision %d is in force\n", r.Number); err != nil {
-		return wrapOutput(err)
-	}
-	return a.writeExceptions(now)
+	return printf(a.Out, "revision %d is in force\n%s", r.Number, describeExceptions(now))
 }
 
 // writeSettingsChange waits until the members use a change, and writes the new revision as JSON or
 // YAML.
-func (a *App) writeSettingsChange(ctx context.Context, client *client, answer api.SettingsChanged, change settingsChange) error {
+func (a *App) writeSettingsChange(ctx context.Context, client *rest.Client, answer api.SettingsChanged, change settingsChange) error {
 	if answer.Revision.State == "pending" && !change.DryRun {
 		if _, err := awaitSettings(ctx, client, answer.Revision); err != nil {
 			return err
 		}
 		answer.Revision.State = "done"
 	}
-	_, err := change.format.writeStructured(a.Out, answer)
-	return err
+	return change.format.write(a.Out, answer, "")
 }
 
 const (
@@ -273,15 +251,13 @@ const (
 )
 
 // awaitSettings waits until all members use a revision. It returns an error if they refuse it.
-func awaitSettings(ctx context.Context, client *client, r api.SettingsRevision) (*api.Settings, error) {
+func awaitSettings(ctx context.Context, client *rest.Client, r api.SettingsRevision) (*api.Settings, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	var checked time.Time
 	for {
 		var s api.Settings
-		if err := client.get(ctx, "/v1/settings", &s); err != nil && ctx.Err() == nil {
+		if err := client.Get(ctx, "/v1/settings", &s); err != nil && ctx.Err() == nil {
 			return nil, err
 		}
 		for _, x := range s.Revisions {
@@ -297,39 +273,29 @@ func awaitSettings(ctx context.Context, client *client, r api.SettingsRevision) 
 		if !checked.IsZero() && (!slices.ContainsFunc(s.Members, isLate) || time.Since(checked) > useTimeout) {
 			return &s, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.WithContext(ctx, pollInterval) {
 			return nil, codedErrorf(ExitTimeout, "the members are still checking revision %d: see pgvigil settings history", r.Number)
-		case <-tick.C:
 		}
 	}
 }
 
 // writeDifference writes the parameters that differ, as diff does.
 func writeDifference(w io.Writer, before, after map[string]string) error {
-	all := maps.Clone(before)
-	if all == nil {
-		all = map[string]string{}
-	}
+	all := map[string]string{}
+	maps.Copy(all, before)
 	maps.Copy(all, after)
+	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		was, had := before[name]
 		is, has := after[name]
-		if had == has && was == is {
-			continue
+		if had && (!has || was != is) {
+			lines = append(lines, "- "+name+" = "+makePrintable(was))
 		}
-		var lines string
-		if had {
-			lines = "- " + name + " = " + makePrintable(was) + "\n"
-		}
-		if has {
-			lines += "+ " + name + " = " + makePrintable(is) + "\n"
-		}
-		if _, err := fmt.Fprint(w, makeLinesPrintable(lines)); err != nil {
-			return wrapOutput(err)
+		if has && (!had || was != is) {
+			lines = append(lines, "+ "+name+" = "+makePrintable(is))
 		}
 	}
-	return nil
+	return printf(w, "%s", asLines(lines...))
 }
 
 func (a *App) settingsHistoryCommand() *cobra.Command {
@@ -338,9 +304,6 @@ func (a *App) settingsHistoryCommand() *cobra.Command {
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		_, s, err := a.fetchSettings(c.Context())
 		if err != nil {
-			return err
-		}
-		if done, err := f.writeStructured(a.Out, s); done {
 			return err
 		}
 		t := &table{
@@ -354,7 +317,7 @@ func (a *App) settingsHistoryCommand() *cobra.Command {
 			}
 			t.addRow(strconv.FormatUint(r.Number, 10), state, formatTime(r.At), r.By, r.Reason, r.Result)
 		}
-		return t.write(a.Out)
+		return f.write(a.Out, s, t.String())
 	}
 	return c
 }
@@ -446,7 +409,7 @@ parameters. The command shows the difference, and asks for confirmation.`,
 // somebody else has changed them in the meantime.
 func (a *App) replaceSettings(
 	ctx context.Context,
-	client *client,
+	client *rest.Client,
 	s *api.Settings,
 	parameters map[string]string,
 	change settingsChange,

@@ -17,9 +17,11 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config"
-	"github.com/pgvigil/pgvigil/supervisor/internal/daemon"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/account"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/platform"
+	"github.com/pgvigil/pgvigil/supervisor/internal/host/provision"
 	"github.com/pgvigil/pgvigil/supervisor/internal/host/setup"
+	"github.com/pgvigil/pgvigil/supervisor/internal/pluginhost/blocks"
 )
 
 // setupRun is one run of pgvigil setup.
@@ -88,11 +90,14 @@ func (r *setupRun) run(ctx context.Context, answers map[string]string) error {
 	if r.isInteractive() {
 		r.interview.In = r.app.In
 	}
-	if r.plan.Apply && r.hasConfig() {
+	if r.plan.Apply && r.plan.HasConfig() {
 		if len(answers) == 0 {
 			return r.applyPresent(ctx)
 		}
-		r.keepPresentPaths()
+		// The data directory is no longer empty, and a newer PostgreSQL may be installed.
+		if cfg, _ := config.Load(r.plan.Dir); cfg != nil {
+			r.interview.PresentPGBin, r.interview.PresentDataDir = blocks.Postgres(cfg).BinDir, cfg.Server.DataDir
+		}
 	}
 	host, err := setup.InspectHost(ctx, r.app.platform())
 	if err != nil {
@@ -100,9 +105,6 @@ func (r *setupRun) run(ctx context.Context, answers map[string]string) error {
 	}
 	r.interview.Host, r.plan.SocketDir = host, host.SocketDir
 	if err := r.interview.Run(ctx); err != nil {
-		if errors.As(err, new(setup.AnswerError)) {
-			return usageErrorf("%w", err)
-		}
 		return err
 	}
 	return r.writeFiles(ctx)
@@ -137,7 +139,7 @@ func (r *setupRun) prepareTarget(answers map[string]string) (err error) {
 	case !r.isInteractive() && !r.yes:
 		return errNoTerminal
 	}
-	if r.hasConfig() && !r.force {
+	if r.plan.HasConfig() && !r.force {
 		return codedErrorf(
 			ExitRefused,
 			"%s exists already, so setup changed nothing: --force replaces the file and keeps a backup, "+
@@ -149,11 +151,6 @@ func (r *setupRun) prepareTarget(answers map[string]string) (err error) {
 }
 
 var errNoTerminal = usageErrorf("setup cannot ask questions, because there is no terminal: add --yes, or first look at the result with --dry-run")
-
-func (r *setupRun) hasConfig() bool {
-	_, err := os.Lstat(r.plan.File(setup.ConfigFile))
-	return err == nil
-}
 
 // checkWritable returns an error if files cannot be created in a directory. The directory may not
 // exist yet.
@@ -184,8 +181,8 @@ func fileOwner() (setup.Owner, error) {
 		}
 		name = me.Username
 	}
-	account, err := daemon.FindUser(name)
-	return setup.Owner{Name: name, UID: account.UID, GID: account.GID}, err
+	found, err := account.Find(name)
+	return setup.Owner{Name: name, UID: found.UID, GID: found.GID}, err
 }
 
 // hasSecret reports whether a file with a secret exists. With --dry-run it always returns true,
@@ -210,8 +207,7 @@ func (r *setupRun) writeFiles(ctx context.Context) (err error) {
 		return r.applyNew(ctx, stage)
 	}
 	if r.dryRun {
-		_, err := r.app.Out.Write(r.plan.HCL())
-		return wrapOutput(err)
+		return printf(r.app.Out, "%s", r.plan.HCL())
 	}
 	if err := r.confirmWrite(ctx); err != nil {
 		return err
@@ -220,30 +216,16 @@ func (r *setupRun) writeFiles(ctx context.Context) (err error) {
 	if err != nil {
 		return codedErrorf(ExitError, "nothing was written: %w", err)
 	}
-	if err := r.makeCertificates(); err != nil {
+	if err := provision.MakeCertificatesIn(r.plan.Dir); err != nil {
 		return err
 	}
-	r.protectPorts(ctx)
-	r.limitAccounts(ctx)
+	provision.RestrictAccounts(ctx, &r.plan, r.app.say)
 	return r.reportFiles(files)
-}
-
-// makeCertificates creates the certificates that the configuration names.
-func (r *setupRun) makeCertificates() error {
-	cfg, diags := config.Load(r.plan.Dir)
-	if cfg == nil {
-		return r.app.reportUnusableConfig(diags)
-	}
-	if cfg.Certificates == nil {
-		return nil
-	}
-	_, err := makeCertificates(cfg)
-	return err
 }
 
 // checkPlan validates the new configuration together with the existing files in conf.d.
 func (r *setupRun) checkPlan(ctx context.Context, stage *setup.Stage) error {
-	diags := validateConfig(ctx, !r.noPlugins, append([]string{stage.ConfigPath()}, r.moreFiles()...)...)
+	diags := blocks.Validate(ctx, !r.noPlugins, append([]string{stage.ConfigPath()}, r.plan.MoreFiles()...)...)
 	var text strings.Builder
 	if err := diags.WriteText(&text, r.app.useColour()); err != nil {
 		return err
@@ -251,14 +233,6 @@ func (r *setupRun) checkPlan(ctx context.Context, stage *setup.Stage) error {
 	fmt.Fprint(r.app.Err, stage.WithFinalPaths(text.String()))
 	if diags.HasErrors() {
 		return usageErrorf("the new configuration has errors, so nothing was written")
-	}
-	return nil
-}
-
-// moreFiles returns the directory conf.d if it has files.
-func (r *setupRun) moreFiles() []string {
-	if more, _ := filepath.Glob(r.plan.File("conf.d/*.hcl")); len(more) > 0 {
-		return []string{r.plan.File("conf.d")}
 	}
 	return nil
 }
@@ -279,12 +253,10 @@ func (r *setupRun) confirmWrite(ctx context.Context) error {
 // reportFiles prints which files were written and what to do next.
 func (r *setupRun) reportFiles(files []setup.File) error {
 	next := r.plan.NextSteps(r.owner)
-	if done, err := r.format.writeStructured(r.app.Out, struct {
+	report := struct {
 		Files []setup.File `json:"files"`
 		Next  []setup.Step `json:"next"`
-	}{files, next}); done {
-		return err
-	}
+	}{files, next}
 	t := &table{head: []string{"File", "Mode", "Owner", "State"}}
 	for _, f := range files {
 		state := "written"
@@ -296,13 +268,12 @@ func (r *setupRun) reportFiles(files []setup.File) error {
 		}
 		t.addRow(f.Path, f.Mode, f.Owner, state)
 	}
-	if err := t.write(r.app.Out); err != nil {
-		return err
+	return r.format.write(r.app.Out, report, t.String()+describeSteps(next))
+}
+
+func describeSteps(steps []setup.Step) (text string) {
+	for _, s := range steps {
+		text += fmt.Sprintf("\n%s:\n  %s\n", s.What, strings.Join(s.Commands, "\n  "))
 	}
-	for _, s := range next {
-		if _, err := fmt.Fprintf(r.app.Out, "\n%s:\n  %s\n", s.What, strings.Join(s.Commands, "\n  ")); err != nil {
-			return wrapOutput(err)
-		}
-	}
-	return nil
+	return text
 }

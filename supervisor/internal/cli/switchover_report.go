@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 // clientsDuringStage says what clients notice in each stage of a handover.
@@ -18,10 +19,10 @@ var clientsDuringStage = map[string]string{
 	"let go": "clients of poolers wait",
 }
 
-// showHandover prints how long each stage took.
-func (a *App) showHandover(h *api.Handover) error {
+// describeHandover says how long each stage took.
+func describeHandover(h *api.Handover) string {
 	if h == nil {
-		return nil
+		return ""
 	}
 	t := &table{head: []string{"Stage", "Took", "Meanwhile"}}
 	for _, s := range h.Stages {
@@ -29,58 +30,44 @@ func (a *App) showHandover(h *api.Handover) error {
 			t.addRow(s.Name, formatMilliseconds(s.Seconds), clientsDuringStage[s.Name])
 		}
 	}
-	if err := t.write(a.Out); err != nil {
-		return err
-	}
-	return a.showGap(h)
+	return t.String() + asLines(describeGap(h))
 }
 
-func (a *App) showGap(h *api.Handover) error {
-	var text string
-	switch {
-	case h.GapSeconds == nil:
-		text = "the new leader does not accept writes yet; pgvigil list shows its state"
-	case h.WaitSeconds == nil:
-		text = "no primary for " + formatMilliseconds(*h.GapSeconds)
-	default:
-		text = fmt.Sprintf(
-			"no primary for %s; clients of poolers waited for %s",
-			formatMilliseconds(*h.GapSeconds),
-			formatMilliseconds(*h.WaitSeconds),
-		)
+func describeGap(h *api.Handover) string {
+	if h.GapSeconds == nil {
+		return "the new leader does not accept writes yet; pgvigil list shows its state"
 	}
-	_, err := fmt.Fprintln(a.Out, text)
-	return wrapOutput(err)
+	text := "no primary for " + formatMilliseconds(*h.GapSeconds)
+	if h.WaitSeconds != nil {
+		text += "; clients of poolers waited for " + formatMilliseconds(*h.WaitSeconds)
+	}
+	return text
 }
 
 func formatMilliseconds(seconds float64) string { return fmt.Sprintf("%.0f ms", seconds*1000) }
 
 // showForecast prints what a switchover would do. If the switchover is not possible, it returns an
 // error.
-func (a *App) showForecast(ctx context.Context, c *client, before *api.Status, from, to string, f *format) error {
+func (a *App) showForecast(ctx context.Context, c *rest.Client, before *api.Status, from, to string, f *format) error {
 	out, err := fetchForecast(ctx, c, before, from, to)
 	if err != nil {
 		return err
 	}
-	if done, err := f.writeStructured(a.Out, *out); err != nil || done {
-		return err
-	}
-	if !out.Possible {
+	if f.isText() && !out.Possible {
 		return codedErrorf(ExitRefused, "a switchover from %s is not possible: %s", out.Leader, out.Blocker)
 	}
-	_, err = fmt.Fprintln(a.Out, makeLinesPrintable(strings.Join(describeForecast(out), "\n")))
-	return wrapOutput(err)
+	return f.write(a.Out, *out, makeLinesPrintable(strings.Join(describeForecast(out), "\n"))+"\n")
 }
 
 // fetchForecast asks the leader what a switchover would do.
-func fetchForecast(ctx context.Context, c *client, before *api.Status, from, to string) (*api.Forecast, error) {
-	c, err := c.forMember(before, before.Cluster.Leader)
+func fetchForecast(ctx context.Context, c *rest.Client, before *api.Status, from, to string) (*api.Forecast, error) {
+	c, err := c.ForMember(before, before.Cluster.Leader)
 	if err != nil {
 		return nil, err
 	}
 	var out api.Forecast
 	query := url.Values{"leader": {from}, "candidate": {to}}
-	return &out, c.get(ctx, "/v1/switchover?"+query.Encode(), &out)
+	return &out, c.Get(ctx, "/v1/switchover?"+query.Encode(), &out)
 }
 
 func describeForecast(f *api.Forecast) []string {

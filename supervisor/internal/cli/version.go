@@ -18,11 +18,7 @@ func (a *App) versionCommand() *cobra.Command {
 			Go       string `json:"go"`
 			Platform string `json:"platform"`
 		}{a.Version, runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
-		if done, err := f.writeStructured(a.Out, v); done {
-			return err
-		}
-		_, err := fmt.Fprintf(a.Out, "pgvigil %s (%s, %s)\n", v.Version, v.Go, v.Platform)
-		return wrapOutput(err)
+		return f.write(a.Out, v, fmt.Sprintf("pgvigil %s (%s, %s)\n", v.Version, v.Go, v.Platform))
 	}
 	return c
 }

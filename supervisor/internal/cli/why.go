@@ -4,13 +4,13 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 )
 
 func (a *App) whyCommand() *cobra.Command {
@@ -37,36 +37,26 @@ A table shows the latest decisions. pgvigil rules prints all rules.`,
 			}
 		}
 		var w api.Why
-		if err := client.get(c.Context(), "/v1/why", &w); err != nil {
+		if err := client.Get(c.Context(), "/v1/why", &w); err != nil {
 			return err
 		}
 		w.Recent = w.Recent[max(0, len(w.Recent)-max(*count, 0)):]
-		if done, err := f.writeStructured(a.Out, w); done {
-			return err
-		}
-		return a.writeWhy(a.Out, w)
+		return f.write(a.Out, w, describeDecision(w)+a.describeRecent(w.Recent))
 	}
 	a.completeMembers(c, "member")
 	return c
 }
 
 // clientOfMember returns a client for one member, because only the member itself knows its reasons.
-func (a *App) clientOfMember(c *cobra.Command, client *client, name string) (*client, error) {
-	s, err := client.fetchStatus(c.Context())
+func (a *App) clientOfMember(c *cobra.Command, client *rest.Client, name string) (*rest.Client, error) {
+	s, err := client.Status(c.Context())
 	if err != nil {
 		return nil, err
 	}
 	if err := requireMember(s, name); err != nil {
 		return nil, err
 	}
-	return client.forEndpoint(findMember(s, name).API)
-}
-
-func (a *App) writeWhy(w io.Writer, why api.Why) error {
-	if _, err := io.WriteString(w, describeDecision(why)); err != nil {
-		return wrapOutput(err)
-	}
-	return a.writeRecent(w, why.Recent)
+	return client.ForEndpoint(rest.FindMember(s, name).API)
 }
 
 // describeDecision says which rule a member follows now, with its conditions and the plan.
@@ -94,12 +84,9 @@ func describeDecision(why api.Why) string {
 	return b.String()
 }
 
-func (a *App) writeRecent(w io.Writer, recent []api.Decision) error {
+func (a *App) describeRecent(recent []api.Decision) string {
 	if len(recent) == 0 {
-		return nil
-	}
-	if _, err := fmt.Fprintln(w); err != nil {
-		return wrapOutput(err)
+		return ""
 	}
 	t := &table{
 		head:   []string{"When", "Epoch", "Rule", "Plan", "Why"},
@@ -109,7 +96,7 @@ func (a *App) writeRecent(w io.Writer, recent []api.Decision) error {
 	for _, d := range recent {
 		t.addRow(formatTime(d.At), fmt.Sprint(d.Epoch), d.Rule, formatPlan(d.Plan), d.Sentence)
 	}
-	return t.write(w)
+	return "\n" + t.String()
 }
 
 func formatPlan(plan []string) string {

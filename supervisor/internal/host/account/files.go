@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package daemon
+package account
 
 import (
 	"errors"
@@ -40,11 +40,11 @@ func (a Account) WithFileRights(f func() error) error {
 // MakeDir uses the rights of root only if the account can replace no link and no directory on the
 // path. Otherwise the account could make root give away the directory of another user.
 func (a Account) MakeDir(dir string) error {
-	err := a.WithFileRights(func() error { return makeDir(dir) })
+	err := a.WithFileRights(func() error { return MakePrivateDir(dir) })
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("directory: %w", err)
 	}
-	if info, err := os.Stat(dir); os.Geteuid() != 0 || err == nil && ownerOf(info) == a.UID {
+	if info, err := os.Stat(dir); os.Geteuid() != 0 || err == nil && OwnerOf(info) == a.UID {
 		return err
 	}
 	if by := a.replaceableParent(dir); by != "" {
@@ -55,7 +55,7 @@ func (a Account) MakeDir(dir string) error {
 			by,
 		)
 	}
-	if err := makeDir(dir); err != nil {
+	if err := MakePrivateDir(dir); err != nil {
 		return fmt.Errorf("directory: %w", err)
 	}
 	return a.takeOwnership(dir)
@@ -73,7 +73,7 @@ func (a Account) takeOwnership(dir string) error {
 	if err != nil {
 		return fmt.Errorf("directory: %w", err)
 	}
-	if names, _ := d.Readdirnames(1); ownerOf(info) != 0 || len(names) > 0 {
+	if names, _ := d.Readdirnames(1); OwnerOf(info) != 0 || len(names) > 0 {
 		return fmt.Errorf(
 			"directory %s does not belong to user %s, and others may need it: choose a directory that only pgvigil uses, "+
 				"and give that one to %[2]s",
@@ -102,8 +102,8 @@ func (a Account) replaceableParent(path string) string {
 	return ""
 }
 
-// ownerOf returns the user id of a file's owner, or -1 if the system does not tell it.
-func ownerOf(info fs.FileInfo) int {
+// OwnerOf returns the user id of a file's owner, or -1 if the system does not tell it.
+func OwnerOf(info fs.FileInfo) int {
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {
 		return int(st.Uid)
 	}
@@ -122,6 +122,16 @@ func (a Account) mayReplace(parent, path string) bool {
 	}) == nil
 	in, err := os.Stat(parent)
 	there, missing := os.Lstat(path)
-	own := missing != nil || ownerOf(there) == a.UID
+	own := missing != nil || OwnerOf(there) == a.UID
 	return writable && (err != nil || in.Mode()&fs.ModeSticky == 0 || own)
+}
+
+// MakePrivateDir creates a directory that only its owner can access. It also creates missing directories
+// above it. All users can enter these, because the owner of dir may be another user than the one
+// who creates them.
+func MakePrivateDir(dir string) error {
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return err
+	}
+	return os.MkdirAll(dir, 0o700)
 }

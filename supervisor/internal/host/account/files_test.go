@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package daemon
+package account
 
 import (
 	"errors"
@@ -16,7 +16,7 @@ func TestUsersDirectories(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Fatal("this needs root")
 	}
-	user, err := FindUser("nobody")
+	user, err := Find("nobody")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestUsersDirectories(t *testing.T) {
 				return
 			}
 			info, statErr := os.Stat(dir)
-			if err != nil || statErr != nil || ownerOf(info) != user.UID {
+			if err != nil || statErr != nil || OwnerOf(info) != user.UID {
 				t.Errorf("%v, %v, %+v", err, statErr, info)
 			}
 		})
