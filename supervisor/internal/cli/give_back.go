@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/plugins/sdk/shared/sleep"
 	"github.com/pgvigil/pgvigil/supervisor/internal/api"
+	rest "github.com/pgvigil/pgvigil/supervisor/internal/api/client"
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/patroni"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
@@ -30,17 +31,17 @@ func (a *App) giveBack(ctx context.Context, file string) error {
 	if prefix != source.KeyPrefix() {
 		return usageErrorf("%s is for the cluster %s of Patroni, and pgvigil did not take over that cluster", file, source.KeyPrefix())
 	}
-	client, s, err := a.clientWithStatus(ctx)
+	client, s, err := a.connectWithStatus(ctx)
 	if err != nil {
 		return err
 	}
 	if s.Self.Name != cfg.Cluster.Member { // FILE describes this host, so no other member may act on it
-		if client, err = client.forMember(s, cfg.Cluster.Member); err != nil {
+		if client, err = client.ForMember(s, cfg.Cluster.Member); err != nil {
 			return err
 		}
 	}
 	_, name := source.Cluster()
-	if err := client.sendChange(ctx, http.MethodPost, api.GiveBackPath, map[string]string{"member": name}, new(api.Accepted)); err != nil {
+	if err := client.Send(ctx, http.MethodPost, api.GiveBackPath, map[string]string{"member": name}, new(api.Accepted)); err != nil {
 		return fmt.Errorf("the cluster was not given back: %w", err)
 	}
 	if err := awaitReturn(ctx, client); err != nil {
@@ -51,13 +52,15 @@ func (a *App) giveBack(ctx context.Context, file string) error {
 	return wrapOutput(err)
 }
 
+const returnTimeout = 10 * time.Second
+
 // awaitReturn waits until the supervisor of this host knows that Patroni may lead. Before that, a
 // stop of the supervisor would also stop PostgreSQL.
-func awaitReturn(ctx context.Context, client *client) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+func awaitReturn(ctx context.Context, client *rest.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, returnTimeout)
 	defer cancel()
 	for {
-		s, err := client.fetchStatus(ctx)
+		s, err := client.Status(ctx)
 		if err == nil && s.Decision.Section == core.PatroniSection {
 			return nil
 		}
