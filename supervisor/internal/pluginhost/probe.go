@@ -10,9 +10,7 @@ import (
 	"os"
 
 	pluginv1 "github.com/pgvigil/pgvigil/proto/plugin/v1"
-	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/config/schema"
-	"github.com/pgvigil/pgvigil/supervisor/internal/core"
 	"github.com/pgvigil/pgvigil/supervisor/internal/dcs/dcsdata"
 )
 
@@ -87,26 +85,6 @@ func (p *Probe) Read(ctx context.Context, prefix string, only ...string) (dcsdat
 		return dcsdata.ReadResult{}, messageError(err)
 	}
 	return viewFromWire(answer, prefix)
-}
-
-// Configure sends the plugin a body, so that the plugin can do everything that it does for a
-// supervisor.
-func (p *Probe) Configure(ctx context.Context, body []byte) ([]Diagnostic, error) {
-	return p.session.applyBody(ctx, body, false)
-}
-
-// Commit sends a transaction to a DCS, like DCS.Commit. It returns an error unless the transaction
-// was applied. Configure must have succeeded.
-func (p *Probe) Commit(ctx context.Context, compares []cluster.Compare, writes []dcsdata.KeyValue) error {
-	answer, err := pluginv1.NewDCSClient(p.session.conn).Commit(ctx, commitToWire(compares, writes))
-	if err != nil {
-		return messageError(err)
-	}
-	result, err := commitFromWire(answer)
-	if err == nil && result.Outcome != core.OutcomeDone {
-		err = errors.New(result.Message)
-	}
-	return err
 }
 
 // Close stops the plugin.
