@@ -219,6 +219,14 @@ linters:
           allow: [github.com/pgvigil/pgvigil/plugins/sdk/shared]
           deny:
             - {pkg: github.com/pgvigil/pgvigil/plugins, desc: supervisor and plugins share the protocol and plugins/sdk/shared only}
+        shipped: # pgvigil demo contains the lab
+          files:
+            - "**/supervisor/**/*.go"
+            - "!**/supervisor/internal/testkit/lab/vm/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/vm, desc: tests give the lab its virtual machines}
+            - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/seccomp, desc: tests confine the processes of the lab}
         shared: # for the supervisor, its launcher, and every plugin
           files: ["**/plugins/sdk/shared/**/*.go", "!$test"]
           list-mode: strict

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/seccomp"
 )
 
 const cannotKill = "test process not killed: operation not permitted (allow the system call kill"
@@ -69,9 +70,9 @@ func (s *story) anotherCreatesCluster() {
 
 func (s *story) restartWithoutSignals(n *lab.Node) {
 	s.Helper()
-	n.RefusedCalls = []uint32{unix.SYS_KILL, unix.SYS_PIDFD_OPEN, unix.SYS_PIDFD_SEND_SIGNAL}
+	n.Confine = func() error { return seccomp.Refuse(unix.SYS_KILL, unix.SYS_PIDFD_OPEN, unix.SYS_PIDFD_SEND_SIGNAL) }
 	s.reconfigure(n, n.DefaultConfig())
-	n.RefusedCalls = nil
+	n.Confine = nil
 }
 
 // says reports whether a command of pgvigil prints a text, whatever its exit status is.

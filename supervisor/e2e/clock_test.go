@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/vm"
 )
 
 // emulated contains the timeouts for a cluster in which one host is an emulated machine.
@@ -23,7 +24,7 @@ const emulatedTTL = 10 * time.Second
 // the host has a standby or the primary. The host is a virtual machine, because hosts that share a
 // kernel share their wall clock.
 func TestWallClockSteps(t *testing.T) {
-	c := start(t, lab.Options{PGBin: newest(t), TTL: emulatedTTL, VirtualNodes: 1, Parameters: small})
+	c := start(t, oneVirtual(t, emulatedTTL, vm.Config{}))
 	host := c.Nodes[len(c.Nodes)-1]
 	t.Run("of a standby", func(t *testing.T) {
 		if s := (&story{T: t, Cluster: c}); s.leader() == host {
@@ -96,12 +97,12 @@ func stepClock(t *testing.T, c *lab.Cluster, host *lab.Node) {
 // test, the log shows whether that was true.
 func (s *story) clockRate(host *lab.Node) (tell func()) {
 	s.Helper()
-	then, err := host.Machine().ReadClocks()
+	then, err := host.Machine().(virtualHost).ReadClocks()
 	s.do(err)
 	began := boottime.Now()
 	return func() {
 		s.Helper()
-		now, err := host.Machine().ReadClocks()
+		now, err := host.Machine().(virtualHost).ReadClocks()
 		s.do(err)
 		s.Logf(
 			"time passed on %s at a rate of %.4f",
@@ -114,9 +115,9 @@ func (s *story) clockRate(host *lab.Node) (tell func()) {
 // step changes a host's wall clock and checks that it has changed.
 func (s *story) step(host *lab.Node, by time.Duration) {
 	s.Helper()
-	before, err := host.Machine().ReadClocks()
+	before, err := host.Machine().(virtualHost).ReadClocks()
 	s.do(err)
-	after, err := host.Machine().StepClock(by)
+	after, err := host.Machine().(virtualHost).StepClock(by)
 	s.do(err)
 	moved := after.Wall.Sub(before.Wall) - (after.Uptime - before.Uptime)
 	if (moved - by).Abs() > time.Minute {

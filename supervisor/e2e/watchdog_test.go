@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab"
 	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/boottime"
+	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/vm"
 )
 
 const (
@@ -24,11 +25,7 @@ const (
 // supervisor and launcher hang, the watchdog must reset the host before another member leads.
 // TestWatchdogPackaged covers everything that needs only one host.
 func TestWatchdog(t *testing.T) {
-	c := start(
-		t,
-		lab.Options{PGBin: newest(t), TTL: watchdogTTL, VirtualNodes: 1, Watchdog: true, Parameters: small},
-		requireWatchdog(t),
-	)
+	c := start(t, oneVirtual(t, watchdogTTL, vm.Config{Watchdog: true}), requireWatchdog(t))
 	host := c.Nodes[len(c.Nodes)-1]
 	lead(t, c, host)
 	s := beginAt(t, c, emulated)

@@ -13,8 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/vm"
 )
 
 // Node is one host of the cluster. It runs a supervisor, plugins, a member of the embedded etcd,
@@ -24,8 +22,9 @@ type Node struct {
 	Name, Address string
 	// Env is added to the environment of the node's processes when they are started.
 	Env []string
-	// RefusedCalls are the system calls that fail in the processes that are started from now on.
-	RefusedCalls []uint32
+	// Confine, if it is set, runs on the thread that starts a process of the node, so that the
+	// process inherits its restrictions. It needs Netns: only then is that thread not used again.
+	Confine func() error
 
 	cluster          *Cluster
 	index            int
@@ -34,7 +33,7 @@ type Node struct {
 	supervisor, etcd *process
 	// machine is the virtual machine that is the node's host. It is nil if the host is not virtual
 	// or was never switched on.
-	machine *vm.Machine
+	machine Machine
 	// hasOwnDisk says that the data directory is on a disk of its own.
 	hasOwnDisk bool
 	// hasProxy says that a proxy runs in front of the etcd.

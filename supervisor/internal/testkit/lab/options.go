@@ -10,6 +10,7 @@
 package lab
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -40,11 +41,10 @@ type Options struct {
 	Netns bool
 	// VirtualNodes is how many of the nodes are virtual machines. These are the last nodes. Such a
 	// host has a kernel and a wall clock of its own. It is emulated and slow, and its files are in
-	// memory. It needs Netns and everything that package vm needs.
+	// memory. It needs Netns and Boot.
 	VirtualNodes int
-	// Watchdog gives every virtual machine a watchdog, softdog. The configuration does not use this
-	// watchdog yet. If the watchdog resets the machine, the machine is switched off.
-	Watchdog bool
+	// Boot switches on the virtual machine of a node, with its network card on the given tap device.
+	Boot func(ctx context.Context, n *Node, tap string) (Machine, error)
 	// SegmentMB is the size of a WAL segment in MB. With 0, it is PostgreSQL's default, 16. Every
 	// promotion leaves a segment.
 	SegmentMB int
@@ -80,8 +80,8 @@ func (o *Options) setDefaults() error {
 	if o.Durability == "" {
 		o.Durability = "async"
 	}
-	if o.VirtualNodes > 0 && !o.Netns {
-		return errors.New("virtual machines need a network of their own (Netns)")
+	if o.VirtualNodes > 0 && (!o.Netns || o.Boot == nil) {
+		return errors.New("virtual machines need Netns and Boot")
 	}
 	for _, dir := range []*string{&o.Bin, &o.PGBin} {
 		if err := makeAbsolute(dir); err != nil {

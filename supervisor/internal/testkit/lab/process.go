@@ -9,8 +9,6 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
-
-	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/seccomp"
 )
 
 // process is a program of a node that the lab itself started.
@@ -45,10 +43,13 @@ func (n *Node) startProcessAs(user *syscall.Credential, logName, program string,
 	command.Env = n.environment()
 	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: user}
 	start := func() error {
-		if len(n.RefusedCalls) > 0 && !n.cluster.options.Netns {
-			return errors.New("refused system calls without Netns") // only then does OnHost use a thread of its own
+		if n.Confine == nil {
+			return command.Start()
 		}
-		if err := seccomp.Refuse(n.RefusedCalls...); err != nil {
+		if !n.cluster.options.Netns {
+			return errors.New("a confined process needs Netns")
+		}
+		if err := n.Confine(); err != nil {
 			return err
 		}
 		return command.Start()

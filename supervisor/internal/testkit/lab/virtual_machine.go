@@ -8,17 +8,23 @@ import (
 	"os"
 	"sync"
 	"syscall"
-
-	"github.com/pgvigil/pgvigil/supervisor/internal/testkit/lab/vm"
 )
 
-// privateDirs are the directories of a node whose content stays inside its virtual machine. The
-// configuration and the logs are shared with this machine.
-var privateDirs = []string{"run", "state", "sock", "disk", "etcd"}
+// Machine is a virtual machine that is the host of a node. Tests bring the implementation, so that
+// pgvigil demo contains none.
+type Machine interface {
+	// Start starts a program in the node's directory, as the user of the node's processes, and
+	// appends its output to the file log. The channel delivers the error with which it ends.
+	Start(log string, env []string, program string, args ...string) (pid int, ended <-chan error, err error)
+	Signal(pid int, sig syscall.Signal) error
+	// SignalProgram signals all processes that run a program of the given base name.
+	SignalProgram(name string, sig syscall.Signal) error
+	IsOff() bool
+}
 
 // Machine returns the virtual machine that is the node's host. It is nil if the host is not virtual
 // or was never switched on.
-func (n *Node) Machine() *vm.Machine { return n.machine }
+func (n *Node) Machine() Machine { return n.machine }
 
 // startMachines switches on all virtual machines at the same time.
 func (c *Cluster) startMachines(ctx context.Context) error {
@@ -46,13 +52,7 @@ func (n *Node) startMachine(ctx context.Context) error {
 	if err := n.cluster.processUser.Mkdir(n.path("etcd"), 0o700); err != nil {
 		return err
 	}
-	network := n.cluster.network.(*namespaces)
-	machine, err := vm.Start(ctx, vm.Config{
-		Name: n.Name, Dir: n.path("vm"), Console: n.path("log", "console.log"),
-		Tap: network.bridgePort(n.index), Address: n.Address, Share: n.dir, Private: privateDirs,
-		Warm: []string{n.cluster.options.Bin, n.cluster.pgBin},
-		UID:  n.cluster.processUser.UID, GID: n.cluster.processUser.GID, Watchdog: n.cluster.options.Watchdog,
-	}, n.OnHost)
+	machine, err := n.cluster.options.Boot(ctx, n, n.cluster.network.(*namespaces).bridgePort(n.index))
 	if err != nil {
 		return err
 	}
@@ -73,10 +73,7 @@ func (n *Node) startProcessInMachine(logName, program string, args ...string) (*
 	}
 	log.Close()
 	machine := n.machine
-	pid, ended, err := machine.Run(vm.Program{
-		Path: program, Args: args, Env: append(n.environment(), "TMPDIR="+n.path("run")),
-		Dir: n.dir, Log: n.path("log", logName), UID: n.cluster.processUser.UID, GID: n.cluster.processUser.GID,
-	})
+	pid, ended, err := machine.Start(n.path("log", logName), n.environment(), program, args...)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", n.Name, err)
 	}
