@@ -171,6 +171,10 @@ func TestKilledPlugin(t *testing.T) {
 	plugintest.Configure(t, s.conn, s.body, s.host)
 	s.apply(1, primary)
 	pid := s.child()
+	plugintest.Eventually(t, "the plugin has recorded the process group", func() bool {
+		record, _ := os.ReadFile(filepath.Join(s.host.GetRunDir(), "last.json"))
+		return strings.Contains(string(record), `"group"`)
+	})
 	process.Kill(t)
 	if syscall.Kill(pid, 0) != nil {
 		t.Fatal("the child has ended with the plugin: nothing is left to end")
