@@ -34,6 +34,7 @@ func TestDuplicateVIPIsReported(t *testing.T) {
 
 // TestWithoutPrivilege ensures that without CAP_NET_RAW only the search for duplicates is missing.
 func TestWithoutPrivilege(t *testing.T) {
+	t.Parallel()
 	h := newHosts(t, 1, "primary")[0]
 	h.startKeepalived()
 	h.startPlugin("setpriv", "--bounding-set=-net_raw", "--inh-caps=-net_raw")
@@ -48,6 +49,7 @@ func TestWithoutPrivilege(t *testing.T) {
 // TestBadConfigurations ensures that Health names each mistake in Keepalived's configuration, until
 // the mistake is corrected.
 func TestBadConfigurations(t *testing.T) {
+	t.Parallel()
 	const track = "    track_file {\n        pgvigil weight 0 reverse\n    }\n"
 	for name, c := range map[string]struct {
 		replace []string
@@ -87,6 +89,7 @@ func TestBadConfigurations(t *testing.T) {
 // TestBadDirectory ensures that Health reports a directory that cannot be written, or that was
 // created after the start of Keepalived. Neither may prevent the start of the plugin.
 func TestBadDirectory(t *testing.T) {
+	t.Parallel()
 	h := newHosts(t, 1, "primary")[0]
 	dir := filepath.Dir(h.file())
 	if err := os.Remove(dir); err != nil {
@@ -109,6 +112,7 @@ func TestBadDirectory(t *testing.T) {
 
 // TestBadProxy ensures that Health reports a missing HAProxy and a missing backend.
 func TestBadProxy(t *testing.T) {
+	t.Parallel()
 	hosts := newHosts(t, 1, "haproxy")
 	h := hosts[0]
 	h.startKeepalived()

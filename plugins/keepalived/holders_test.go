@@ -23,6 +23,8 @@ type holders struct {
 	links []int
 	quit  chan struct{}
 	ended sync.WaitGroup
+	// buffer receives the answers of the kernel. A new one for each sample costs much CPU time.
+	buffer [1 << 16]byte
 
 	mu      sync.Mutex
 	changes []change
@@ -87,7 +89,7 @@ func (w *holders) run() {
 // sample looks at one host after the other, and returns those that have the VIP.
 func (w *holders) sample() (on []string) {
 	for i, fd := range w.links {
-		held, err := hasVIP(fd)
+		held, err := hasVIP(fd, w.buffer[:])
 		if err != nil {
 			w.t.Errorf("addresses of %s: %v", w.hosts[i].name, err)
 		}
@@ -163,7 +165,7 @@ func (w *holders) story(t time.Time) string {
 
 // hasVIP reports whether a network namespace has the VIP. It uses a netlink socket in this
 // namespace.
-func hasVIP(fd int) (bool, error) {
+func hasVIP(fd int, buffer []byte) (bool, error) {
 	request := make([]byte, unix.SizeofNlMsghdr+unix.SizeofIfAddrmsg)
 	binary.NativeEndian.PutUint32(request, uint32(len(request)))
 	binary.NativeEndian.PutUint16(request[4:], unix.RTM_GETADDR)
@@ -173,7 +175,7 @@ func hasVIP(fd int) (bool, error) {
 		return false, err
 	}
 	vip := netip.MustParseAddr(vipAddr)
-	held, buffer := false, make([]byte, 1<<16)
+	held := false
 	for {
 		n, _, err := unix.Recvfrom(fd, buffer, 0)
 		if err != nil {

@@ -182,6 +182,7 @@ func TestPluginRestarted(t *testing.T) {
 // TestVIPStaysWithoutSupervisor ensures that the VIP stays while the supervisor is silent, as long
 // as PostgreSQL accepts connections.
 func TestVIPStaysWithoutSupervisor(t *testing.T) {
+	t.Parallel()
 	hosts, watch := startAll(t, 1)
 	m1 := hosts[0]
 	m1.apply(1, m1)

@@ -44,7 +44,9 @@ func fakeSpec(t *testing.T, mode string) Spec {
 	command := filepath.Join(dir, "pgvigil-plugin-fake")
 	copyFile(t, command, "/proc/self/exe")
 	return Spec{
-		Kind: KindDCS, Name: "fake", Command: command, Env: []string{pluginEnv + "=" + mode},
+		Kind: KindDCS, Name: "fake", Command: command,
+		// With the race detector, each end of the plugin would otherwise take a second.
+		Env:    []string{pluginEnv + "=" + mode, "GORACE=atexit_sleep_ms=0"},
 		RunDir: filepath.Join(dir, "run"), StateDir: filepath.Join(dir, "state"),
 		Context: Context{
 			Member:   "a",

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/server/v3/embed"
@@ -74,6 +75,9 @@ func (s settings) etcdConfig() (*embed.Config, error) {
 	c.BcryptCost = 4                  // the lowest cost, because every connection of a test logs in
 	c.UnsafeNoFsync = true            // the tests kill processes but never the kernel
 	c.EnableGRPCGateway = false
+	if !strings.Contains(s.Initial, ",") {
+		c.ElectionMs = 5 * c.TickMs // a single member waits this long at its start, and has no rival
+	}
 	c.LogLevel, c.LogOutputs = "warn", []string{filepath.Join(s.Dir, "..", s.Name+".log")}
 	if s.TLS != nil {
 		c.ClientTLSInfo.CertFile, c.ClientTLSInfo.KeyFile = s.TLS.ServerCert, s.TLS.ServerKey

@@ -134,6 +134,7 @@ func TestLoginOutlivesTheRequest(t *testing.T) {
 
 // Ensure a configuration without a user gets a clear error if etcd requires one.
 func TestNoUserWhereOneIsNeeded(t *testing.T) {
+	t.Parallel()
 	c := etcdtest.Start(t, 1, nil)
 	protect(t, c)
 	s := open(t, Config{Endpoints: c.Endpoints})

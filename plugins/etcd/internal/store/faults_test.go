@@ -206,6 +206,7 @@ func commitToFrozen(t *testing.T, c *etcdtest.Cluster) (inTime bool) {
 }
 
 func TestQuorumLostAndBack(t *testing.T) {
+	t.Parallel()
 	c := etcdtest.Start(t, 3, nil)
 	s := open(t, Config{Endpoints: c.Endpoints})
 	rev := mustPut(t, s, "/k", "before")

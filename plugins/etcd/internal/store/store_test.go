@@ -118,6 +118,7 @@ func TestRefusesAnEndpointOfAnotherCluster(t *testing.T) {
 }
 
 func TestNothingAnswers(t *testing.T) {
+	t.Parallel()
 	s := open(t, Config{Endpoints: []string{"http://127.0.0.1:1", "http://127.0.0.1:2"}})
 	inTime := false
 	for attempt := 1; attempt <= 5 && !inTime; attempt++ { // on a busy machine, a verdict may be late

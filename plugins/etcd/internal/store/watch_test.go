@@ -140,6 +140,7 @@ func TestWatchHasNoGaps(t *testing.T) {
 // Ensure a watch returns to the preferred endpoint when that endpoint works again. Then the loss of
 // the other endpoint does not affect the watch.
 func TestWatchReturns(t *testing.T) {
+	t.Parallel()
 	c := etcdtest.Start(t, 3, nil)
 	leader := c.FindLeader(t)
 	own, other := (leader+1)%3, (leader+2)%3
