@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 version: "2"
 run:
-  build-tags: [e2e]
+  build-tags: [e2e, grpcnotrace]
   timeout: 15m
 linters:
   default: none

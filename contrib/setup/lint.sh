@@ -5,6 +5,7 @@
 
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+. contrib/setup/goflags.sh
 
 step() { echo "lint: $*" >&2; }
 
@@ -14,7 +15,7 @@ unformatted=$(git ls-files '*.go' | xargs gofmt -l)
 
 step "go vet"
 go vet ./...
-go vet -tags e2e ./supervisor/...
+go vet -tags e2e,grpcnotrace ./supervisor/...
 
 step golangci-lint
 go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...

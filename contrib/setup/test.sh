@@ -27,8 +27,13 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 umask 022
+. contrib/setup/goflags.sh
 
 step() { echo "== $*" >&2; }
+
+# Neither background jobs nor temporary files outlive this script.
+temporary=()
+trap 'for job in $(jobs -rp); do kill -- "-$job" || true; done; rm -rf "${temporary[@]}"' EXIT
 
 # goes_on runs a command, and records how long it took and whether it failed. The script continues
 # after a failure.
@@ -82,11 +87,11 @@ mapfile -t pure < <(go list ./proto/... ./supervisor/... | grep -vxFf <(go list 
 
 # The function all runs these packages, and these tests of the PostgreSQL plugin, with the race
 # detector instead of without it. Only the subtests of this plugin have names that end with _bin.
-concurrent=(./supervisor/internal/{pluginhost,peers,loop,dcs,api,api/listener,report/events,daemon/clustersettings,report/notifications} ./plugins/etcd/internal/store ./plugins/sdk)
+concurrent=(./plugins/etcd/internal/store ./supervisor/internal/{loop,api,api/listener,pluginhost,peers,dcs,report/events,daemon/clustersettings,report/notifications} ./plugins/sdk)
 concurrent_postgres='^TestConformance$/_bin$|^Test(ConfigureDuring(Start|Adoption)|CrashUnderLoad|PasswordChangeIsKept|PromoteCallBreaksOff|InterruptedRewind)$'
 
-# make test leaves these tests out, so that CI needs less than 40 minutes. The part slow runs all of
-# them, and the part sample runs one line of slow_clusters.
+# make test leaves these tests out, so that it needs about 25 minutes on two cores. The part slow
+# runs all of them, and the part sample runs one line of slow_clusters.
 slow_postgres=(TestRewoundThoughKeptOut TestLoginRefused)
 slow_clusters=(
     TestQuickstart
@@ -98,8 +103,8 @@ slow_clusters=(
     'TestCertificatesExpire|TestDiskFull|TestAlertRules|TestMembers'
     'TestHalfBroken|TestBlockedHealthChecks|TestRestartFails|TestMoveFromPatroni'
     'TestDCSSlow|TestDCSKilled|TestLoad|TestChangesInPause|TestFewerConnections'
-    'TestDefects|TestLoginsFail|TestFilesAsSaved'
-    'TestVerdict|TestPlannedWork|TestHostList'
+    'TestDefects|TestLoginsFail|TestFilesAsSaved|TestDCSFrozen'
+    'TestVerdict|TestPlannedWork|TestHostList|TestSecondFailureOrders'
 )
 # This test is too slow for the sample.
 slower_clusters=(TestAnsible)
@@ -145,23 +150,23 @@ concurrent() {
 
 # all runs the same tests as check, processes, routers and cluster. Tests that start processes often
 # wait. Meanwhile, the packages that only compute are tested, and the systems for the tests of whole
-# clusters are downloaded.
+# clusters are downloaded. The demo has fixed time limits, so it runs last, on a quiet machine.
 all() {
     needs_root "the tests make network namespaces and give away rights"
     results=$(mktemp)
+    temporary+=("$results")
     in_idle_time go run ./contrib/setup/gotest -timeout 60m "${computing[@]}" >"$results" 2>&1 &
-    background=($!)
-    trap 'kill -- "${background[@]/#/-}" 2>/dev/null; rm -f "$results"' EXIT
+    computing_job=$!
     if command -v debootstrap >/dev/null; then
         in_idle_time contrib/lab/systemd.sh >/dev/null 2>&1 & # the function hosts reports errors
-        background+=($!)
     fi
     run -timeout 30m $(except_concurrent "${pure[@]}")
     two_packages -skip "$concurrent_postgres|$(any_of "${slow_postgres[@]}")" \
         $(except_concurrent ./plugins/postgres/... "${routers[@]}" "${processes[@]}")
     concurrent
+    usual_clusters
     goes_on computed
-    cluster
+    demo
 }
 
 # in_idle_time replaces this shell by a command that gets only the processor time that nothing else
@@ -175,10 +180,11 @@ in_idle_time() {
 # get as much processor time as everything else on this machine.
 computed() {
     local status=0
-    { renice -n 0 -g "${background[0]}" >&2 && echo 0 >"/proc/${background[0]}/autogroup"; } 2>/dev/null || true
-    wait "${background[0]}" || status=$?
+    if grep -qx "$computing_job" <<<"$(jobs -rp)"; then
+        { renice -n 0 -g "$computing_job" >&2 && echo 0 >"/proc/$computing_job/autogroup"; } 2>/dev/null || true
+    fi
+    wait "$computing_job" || status=$?
     cat "$results"
-    rm "$results"
     return "$status"
 }
 
@@ -219,24 +225,27 @@ programs() {
     make --no-print-directory build
     needs_root "the tests of whole clusters make network namespaces"
     bin=$(mktemp -d /tmp/pgvigil-bin.XXXXXX)
-    trap 'rm -rf "$bin"' EXIT
+    temporary+=("$bin")
     chmod 755 "$bin"
     cp -r build/. "$bin"
 }
 
-# hosts prepares the file systems for hosts with their own systemd, and the packages that the tests
-# install there.
+e2e() { PGVIGIL_BIN=$bin run -tags e2e,grpcnotrace -count=1 "$@" ./supervisor/e2e; }
+
+# hosts prepares the file systems for hosts with their own systemd.
 hosts() {
     PGVIGIL_TEST_SYSTEMD=${PGVIGIL_TEST_SYSTEMD:-$(contrib/lab/systemd.sh)}
     PGVIGIL_TEST_APT=${PGVIGIL_TEST_APT:-$(contrib/lab/systemd.sh --apt)}
     export PGVIGIL_TEST_SYSTEMD PGVIGIL_TEST_APT
-    contrib/lab/packages.sh build/upgrade
 }
+
+# packages builds two versions of the packages, which the longer tests install on such hosts.
+packages() { contrib/lab/packages.sh build/upgrade; }
 
 # clusters runs the tests of whole clusters whose names match a pattern, four at a time.
 clusters() {
     programs
-    PGVIGIL_BIN=$bin run -tags e2e -timeout 0 -count=1 -parallel 4 -run "$1" ./supervisor/e2e
+    e2e -timeout 0 -parallel 4 -run "$1"
 }
 
 hostile() { clusters '^TestHostile$'; }
@@ -272,15 +281,16 @@ machines() {
     qemu-system-x86_64 -device help 2>/dev/null | grep virtio-9p-pci >/dev/null || { step "machines: this needs debootstrap, and a QEMU that can offer files (9p)"; exit 1; }
     programs
     hosts
+    packages
     PGVIGIL_TEST_KERNEL=${PGVIGIL_TEST_KERNEL:-$(contrib/lab/kernel.sh)}
     export PGVIGIL_TEST_KERNEL
-    PGVIGIL_BIN=$bin run -tags e2e -timeout 60m -count=1 -parallel 1 -run "$(any_of "${emulated[@]}")" ./supervisor/e2e
+    e2e -timeout 60m -parallel 1 -run "$(any_of "${emulated[@]}")"
 }
 
 # selinux runs a script, and no Go tests.
 selinux() {
     needs_root "the SELinux test prepares a system for a virtual machine"
-    contrib/lab/packages.sh build/upgrade
+    packages
     goes_on contrib/lab/selinux.sh build/upgrade/0.1.0/*.deb
 }
 
@@ -293,14 +303,23 @@ fuzz() {
     done < <(git grep -oE 'func Fuzz[A-Za-z]+' -- '*_test.go' | sed 's/func //')
 }
 
-cluster() {
+usual_clusters() {
     clusters_except . "${emulated[@]}" "${slow_clusters[@]}" "${slower_clusters[@]}" TestHostile TestRollingFailures TestMajorUpgrade TestUpgradeFromRelease
-    goes_on build/pgvigil demo --script
+}
+
+demo() { goes_on build/pgvigil demo --script; }
+
+cluster() { usual_clusters; demo; }
+
+# named_clusters runs the tests of whole clusters with the given names. Some install packages.
+named_clusters() {
+    if command -v debootstrap >/dev/null; then packages; fi
+    clusters_except "$(any_of "$@")"
 }
 
 slow() {
     two_packages -run "$(any_of "${slow_postgres[@]}")" ./plugins/postgres
-    clusters_except "$(any_of "${slow_clusters[@]}" "${slower_clusters[@]}")"
+    named_clusters "${slow_clusters[@]}" "${slower_clusters[@]}"
 }
 
 # clusters_except runs the tests of whole clusters that match a pattern. It leaves out the tests that
@@ -330,7 +349,7 @@ clusters_except() {
     else
         without+=(TestImportRunning TestMoveFromPatroni)
     fi
-    PGVIGIL_BIN=$bin run -tags e2e -timeout 60m -count=1 -parallel 4 -run "$1" -skip "$(any_of "${without[@]}")$parts" ./supervisor/e2e
+    e2e -timeout 60m -parallel 4 -run "$1" -skip "$(any_of "${without[@]}")$parts"
 }
 
 # sample runs a part of the longer tests. The content of the source decides which part, so a run can
@@ -345,7 +364,7 @@ sample() {
     1) newer_routers ;;
     2) PGVIGIL_FUZZ=5s fuzz ;;
     3) rolling ;;
-    1[2-9] | 2[0-2]) clusters_except "$(any_of "${slow_clusters[number - 12]}")" ;;
+    1[2-9] | 2[0-2]) named_clusters "${slow_clusters[number - 12]}" ;;
     *) PGVIGIL_HOSTILE=$((number - 4))/8 hostile ;;
     esac
 }

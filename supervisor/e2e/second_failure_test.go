@@ -15,22 +15,26 @@ import (
 
 // TestSecondFailure kills a second host during the takeover that follows the loss of the first one.
 func TestSecondFailure(t *testing.T) {
+	playSecondFailures(t,
+		fault{name: "the first to vote, which comes back first", play: lose(voter, false), registers: true},
+		fault{name: "the winner, after the old primary", play: lose(winner, true), registers: true})
+}
+
+// TestSecondFailureOrders plays the other orders, which make test leaves to the simulator.
+func TestSecondFailureOrders(t *testing.T) {
+	playSecondFailures(t,
+		fault{name: "the first to vote, after the old primary", play: lose(voter, true), registers: true},
+		fault{name: "the winner, which comes back first", play: lose(winner, false), registers: true},
+		fault{name: "the next primary, while the old one is rewound to it", play: loseRewinding})
+}
+
+func playSecondFailures(t *testing.T, faults ...fault) {
 	t.Parallel()
 	c := start(t, lab.Options{PGBin: newest(t), Durability: "quorum"})
-	for _, f := range secondFailures() {
+	for _, f := range faults {
 		if !t.Run(f.name, func(t *testing.T) { live(t, c, f) }) {
 			t.Fatal("the cluster is not fit for the next fault")
 		}
-	}
-}
-
-func secondFailures() []fault {
-	return []fault{
-		{name: "the first to vote, which comes back first", play: lose(voter, false), registers: true},
-		{name: "the first to vote, after the old primary", play: lose(voter, true), registers: true},
-		{name: "the winner, which comes back first", play: lose(winner, false), registers: true},
-		{name: "the winner, after the old primary", play: lose(winner, true), registers: true},
-		{name: "the next primary, while the old one is rewound to it", play: loseRewinding},
 	}
 }
 

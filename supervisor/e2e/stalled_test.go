@@ -18,6 +18,7 @@ import (
 // TestDiskHangs freezes the disk of the primary. Everything else on the host works, and PostgreSQL
 // still answers queries from memory, but all commits wait. Another member must take over.
 func TestDiskHangs(t *testing.T) {
+	t.Parallel()
 	const defaultTTL = 30 * time.Second // must not matter with quorum durability
 	for _, c := range []struct {
 		name, durability string
