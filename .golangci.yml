@@ -125,7 +125,7 @@ linters:
         pluginhost:
           files: ["**/supervisor/internal/pluginhost/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/pgvigil/pgvigil/plugins/sdk/shared]
+          allow: [github.com/pgvigil/pgvigil/plugins/sdk/shared, github.com/pgvigil/pgvigil/supervisor/internal/config/schema]
           deny:
             - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/loop, desc: the plugin host does not depend on its callers}
             - {pkg: github.com/pgvigil/pgvigil/supervisor/internal/config, desc: the plugin host gets blocks that are already decoded}

@@ -43,12 +43,14 @@ func TestUpgradeFromRelease(t *testing.T) {
 			t.Log("a standby is upgraded, leads, and is lost: an old member takes over")
 			u.switchTo(b)
 			u.replace(a, binaries())
+			u.restartAll(a)
 			u.switchTo(a)
 			u.loseLeader()
 
 			t.Log("the leader is upgraded; the last old member leads, and is lost: a new member takes over")
 			u.switchTo(b)
 			u.replace(b, binaries())
+			u.restartAll(c)
 			u.switchTo(c)
 			u.loseLeader()
 
@@ -88,6 +90,8 @@ type upgrade struct {
 	// there when a node starts.
 	bin      string
 	programs map[*lab.Node]string
+	// restarts says that the old release has restarts, schedules and settings.
+	restarts bool
 }
 
 func beginUpgrade(t *testing.T, old string) *upgrade {
@@ -143,7 +147,8 @@ func (u *upgrade) makePast() {
 	leader, standby := u.leader(), u.standbys[1]
 	u.pgvigil(leader, "reinit", standby.Name, "--yes")
 	u.settle()
-	if help, _ := leader.RunPgvigil("--help"); strings.Contains(help, "\n  set ") {
+	help, _ := leader.RunPgvigil("--help")
+	if u.restarts = strings.Contains(help, "\n  restart "); u.restarts {
 		u.pgvigil(leader, "set", "postgres.parameters.temp_buffers=9MB")
 		u.pgvigil(leader, "restart", standby.Name, "--yes")
 		u.settle()
@@ -151,6 +156,24 @@ func (u *upgrade) makePast() {
 	}
 	u.loseLeader()
 	u.switchTo(u.OtherNodes(u.leader())[0])
+}
+
+// restartAll asks a member for a rolling restart, which old and new supervisors carry out together.
+func (u *upgrade) restartAll(n *lab.Node) {
+	if !u.restarts {
+		return
+	}
+	before := map[*lab.Node]int{}
+	for _, m := range u.Nodes {
+		before[m] = m.PostmasterPID()
+	}
+	u.pgvigil(n, "restart", "--all", "--yes")
+	u.settle()
+	for m, pid := range before {
+		if m.PostmasterPID() == pid {
+			u.Errorf("PostgreSQL of %s was not restarted", m.Name)
+		}
+	}
 }
 
 // settle waits until commits count on all members again.
