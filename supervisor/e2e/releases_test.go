@@ -165,13 +165,15 @@ func (u *upgrade) restartAll(n *lab.Node) {
 	}
 	before := map[*lab.Node]int{}
 	for _, m := range u.Nodes {
-		before[m] = m.PostmasterPID()
+		pid, err := m.PostmasterPID()
+		u.do(err)
+		before[m] = pid
 	}
 	u.pgvigil(n, "restart", "--all", "--yes")
 	u.settle()
 	for m, pid := range before {
-		if m.PostmasterPID() == pid {
-			u.Errorf("PostgreSQL of %s was not restarted", m.Name)
+		if now, err := m.PostmasterPID(); err != nil || now == pid {
+			u.Errorf("PostgreSQL of %s was not restarted: %v", m.Name, err)
 		}
 	}
 }

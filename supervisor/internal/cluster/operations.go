@@ -209,6 +209,8 @@ type Procedure struct {
 	// Done counts the steps that are done. StepBegun says that the next one was requested.
 	Done      uint8 `json:"done"`
 	StepBegun bool  `json:"step_begun,omitempty"`
+	// InPause says that the procedure began in a pause or made one. Any other pause holds it.
+	InPause bool `json:"in_pause,omitempty"`
 }
 
 // Step is a question that a person must confirm, or else an operation.

@@ -113,6 +113,8 @@ func TestCancelProcedure(t *testing.T) {
 	if w.tellStory(t, "run 10"); len(operation.Pending(w.view())) > 0 || w.view().Restart.Exists() {
 		t.Errorf("work goes on: %v", operation.Pending(w.view()))
 	}
+	twice := []cluster.Step{{Question: "go?"}, {Question: "go?"}}
+	expectRefusal(t, w.send(operation.Request{Kind: operation.Procedure, Steps: twice}), `an answer must belong to one step, but two steps ask "go?"`)
 	forced := []cluster.Step{{Kind: cluster.Failover, To: "b"}}
 	expectRefusal(t, w.send(operation.Request{Kind: operation.Procedure, Steps: forced}), `"failover" cannot be a step`)
 }
@@ -127,5 +129,26 @@ func TestPlanGiveBack(t *testing.T) {
 		"born; refuse c; reinit c; pause; run 0.5": "reinit of c is under way: wait for the end, or run pgvigil cancel",
 	} {
 		expectRefusal(t, tellWorld(t, story, "a", "b", "c").request(operation.GiveBack, "patroni1"), want)
+	}
+}
+
+// Ensure an operator's pause holds a procedure, but its own pause does not.
+func TestProcedureInPause(t *testing.T) {
+	w := beginProcedure(t, "born; run 1", cluster.Step{Question: "go?"},
+		cluster.Step{Kind: operation.Pause}, cluster.Step{Kind: cluster.Switchover, To: "b"}, cluster.Step{Kind: operation.Resume})
+	w.tellStory(t, "pause; run 1")
+	expectRefusal(t, w.confirm("go?"), "")
+	w.tellStory(t, "run 100; primary a; resume")
+	w.expectEnd(t, cluster.Done, "all steps are done")
+	w.tellStory(t, "primary b")
+}
+
+// Ensure pgvigil cancel ends an operator's handover, and not the procedure beside it.
+func TestCancelHandoverBesideProcedure(t *testing.T) {
+	w := beginProcedure(t, "born; run 1; slow a", cluster.Step{Question: "go?"})
+	expectRefusal(t, w.request(cluster.Switchover, "b"), "")
+	expectRefusal(t, w.cancel(""), "")
+	if op := w.view().Operation.Value; op.State != cluster.Failed || w.procedure().State != cluster.Pending {
+		t.Errorf("the switchover is %s, and the procedure %s", op.State, w.procedure().State)
 	}
 }

@@ -85,3 +85,12 @@ func TestScheduledRestartNamesMembersOnce(t *testing.T) {
 		t.Errorf("%v", refusal)
 	}
 }
+
+// Ensure a name is checked as it is stored.
+func TestScheduledSwitchoverNamesMember(t *testing.T) {
+	w := tellWorld(t, "born; run 1", "a", "b")
+	for _, name := range []string{" b", "a b", " "} {
+		due := int64(w.now.Add(cluster.Second))
+		expectRefusal(t, w.send(operation.Request{Kind: cluster.Switchover, To: name}.Between(due, due+1)), "there is no member "+name)
+	}
+}

@@ -36,7 +36,8 @@ func planCancel(x core.Situation, r Request) (Change, *cluster.Refusal) {
 }
 
 // toCancel returns the operation with an ID, or the reinit of a member, or why there is none. Without
-// a name, it is the first operation, unless there are several reinits or only several scheduled ones.
+// a name, it is the handover or else the first operation, unless there are several reinits or only
+// several scheduled ones.
 func toCancel(v *cluster.View, which string) (Run, string) {
 	open := openRuns(v)
 	if which != "" {
@@ -46,6 +47,9 @@ func toCancel(v *cluster.View, which string) (Run, string) {
 			}
 		}
 		return Run{}, fmt.Sprintf("no pending operation has the ID %[1]s, and no reinit of %[1]s is pending", which)
+	}
+	if r, found := findPending(v, func(r Run) bool { return r.Kind.IsHandover() && !isStep(v, r.ID) }); found {
+		return r, ""
 	}
 	reinits := pendingReinits(v)
 	switch {

@@ -95,8 +95,7 @@ type driven interface {
 // String returns the operation in words.
 func (r Run) String() string { return r.stored.String() }
 
-// runs returns the operations in all records but the history. Without a name, pgvigil cancel takes
-// the first one.
+// runs returns the operations in all records but the history. The order matters to toCancel.
 func runs(v *cluster.View) []Run {
 	var all []Run
 	if p := v.Procedure.Value; p.ID != "" {

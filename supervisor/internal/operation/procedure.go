@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
@@ -37,12 +38,15 @@ func procedureOf(stepsOf func(core.Situation, Request) ([]cluster.Step, *cluster
 		if len(steps) > mostSteps {
 			return refuse("an operation cannot have more than %d steps", mostSteps)
 		}
-		for _, s := range steps {
+		for i, s := range steps {
 			if s.Question == "" && !slices.Contains(stepKinds(), s.Kind) {
 				return refuse("%q cannot be a step", s.Kind)
 			}
+			if s.Question != "" && slices.ContainsFunc(steps[:i], func(o cluster.Step) bool { return o.Question == s.Question }) {
+				return refuse("an answer must belong to one step, but two steps ask %q", s.Question)
+			}
 		}
-		p := procedure{cluster.Procedure{Operation: r.Operation(), Steps: steps}}
+		p := procedure{cluster.Procedure{Operation: r.Operation(), Steps: steps, InPause: x.Paused()}}
 		return Change{Operation: p.Operation, Transaction: p.rewrite(x.View, p.Operation), Steps: steps}, nil
 	}
 }
@@ -53,6 +57,11 @@ func stepKinds() []cluster.OperationKind {
 
 // stepID is the ID of the operation of the current step.
 func (p procedure) stepID() string { return p.ID + stepSeparator + strconv.Itoa(int(p.Done)+1) }
+
+// isStep reports whether an operation is a step of the last procedure.
+func isStep(v *cluster.View, id string) bool {
+	return v.Procedure.Value.ID != "" && strings.HasPrefix(id, v.Procedure.Value.ID+stepSeparator)
+}
 
 // rewrite also ends the current step with the procedure, unless it is too late for that.
 func (p procedure) rewrite(v *cluster.View, op cluster.Operation) cluster.Transaction {
@@ -83,9 +92,14 @@ func planConfirm(x core.Situation, r Request) (Change, *cluster.Refusal) {
 
 func (procedure) want(core.Situation, *core.Intent) {}
 
-// progress has no time limit for a question, nor for a step that is under way and has its own.
+// waitsForPerson reports whether the procedure asks a question, or somebody has paused the cluster.
+func (p procedure) waitsForPerson(x core.Situation) bool {
+	return p.Question() != "" || x.Paused() && !p.InPause && !p.StepBegun && int(p.Done) < len(p.Steps)
+}
+
+// progress has no time limit for a person, nor for a step that is under way and has its own.
 func (p procedure) progress(x core.Situation) (step string, working bool) {
-	return p.stepID(), p.Question() != "" || find(x.View, p.stepID()).State == cluster.Pending
+	return p.stepID(), p.waitsForPerson(x) || find(x.View, p.stepID()).State == cluster.Pending
 }
 
 // othersAdvanceAfter is how long other members leave the next step to the leader. There may be no
@@ -94,7 +108,7 @@ const othersAdvanceAfter = 2 * cluster.Second
 
 func (p procedure) advance(t tick) cluster.Transaction {
 	switch {
-	case p.Question() != "", !t.Leads() && t.Now.Sub(t.since) < othersAdvanceAfter:
+	case p.waitsForPerson(t.Situation), !t.Leads() && t.Now.Sub(t.since) < othersAdvanceAfter:
 		return cluster.Transaction{}
 	case int(p.Done) >= len(p.Steps):
 		return ended(t.View, p, p.Operation, cluster.Done, "all steps are done")
@@ -124,6 +138,7 @@ func (p procedure) beginStep(t tick) cluster.Transaction {
 	case refusal != nil:
 		return cluster.Transaction{}
 	case c.Operation.State == cluster.Done:
+		p.InPause = s.Kind == Pause || p.InPause && s.Kind != Resume
 		return c.And(p.next(t.View))
 	}
 	p.StepBegun = true

@@ -4,7 +4,6 @@ package operation
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
@@ -76,7 +75,7 @@ func refuse(format string, args ...any) (Change, *cluster.Refusal) {
 func Plan(x core.Situation, r Request) (Change, *cluster.Refusal) {
 	plan := plannerOf(r.Kind)
 	// These depend on the records alone, so the transaction shows whether the view was too old.
-	mayTry := r.Kind == Pause || r.Kind == Resume || r.Kind == Cancel
+	mayTry := r.Kind == Pause || r.Kind == Resume || r.Kind == Cancel || r.Kind == GiveBack
 	switch {
 	case plan == nil:
 		return refuse("unknown operation %q", r.Kind)
@@ -98,7 +97,7 @@ func Plan(x core.Situation, r Request) (Change, *cluster.Refusal) {
 // Conflict returns the operation for whose end a request has to wait, and the refusal. The refusal
 // is nil if nothing is in the way.
 func Conflict(v *cluster.View, r Request) (cluster.Operation, *cluster.Refusal) {
-	run, found := findPending(v, func(run Run) bool { return r.ScheduledAt.IsZero() && waitsFor(r, run) })
+	run, found := findPending(v, func(run Run) bool { return r.ScheduledAt.IsZero() && waitsFor(v, r, run) })
 	if !found {
 		return cluster.Operation{}, nil
 	}
@@ -111,10 +110,9 @@ func Conflict(v *cluster.View, r Request) (cluster.Operation, *cluster.Refusal) 
 
 // waitsFor reports whether a request must wait for an operation that is under way. A handover never
 // waits for a restart, a copy or a procedure, because the primary may be in trouble.
-func waitsFor(r Request, run Run) bool {
+func waitsFor(v *cluster.View, r Request, run Run) bool {
 	if _, is := run.stored.(procedure); is {
-		ownStep := strings.HasPrefix(r.ID, run.ID+stepSeparator)
-		return !ownStep && (r.Kind == cluster.Restart || r.Kind == cluster.Reinit)
+		return !isStep(v, r.ID) && (r.Kind == cluster.Restart || r.Kind == cluster.Reinit)
 	}
 	switch r.Kind {
 	case cluster.Restart:

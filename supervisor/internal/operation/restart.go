@@ -143,15 +143,16 @@ func (r restart) steps(v *cluster.View, self, ownPostmaster string) []RestartSte
 // current returns the step that the restart waits for: a member that is not back after its restart,
 // or else the next one. It is zero when all servers are replaced.
 func (r restart) current(x core.Situation) (next RestartStep) {
+	var away RestartStep
 	for _, s := range r.steps(x.View, x.Self(), x.Postmaster()) {
-		if s.Done && !isBack(x, s.Member) {
-			return s
-		}
-		if !s.Done {
+		switch {
+		case !s.Done:
 			next = cmp.Or(next, s)
+		case !isBack(x, s.Member) && (away.Member == "" || s.Leads): // without the leader, no standby is back
+			away = s
 		}
 	}
-	return next
+	return cmp.Or(away, next)
 }
 
 // handoverID is the ID of the handover by which a leader restarts its server.

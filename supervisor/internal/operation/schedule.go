@@ -4,7 +4,6 @@ package operation
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/pgvigil/pgvigil/supervisor/internal/cluster"
 	"github.com/pgvigil/pgvigil/supervisor/internal/core"
@@ -58,7 +57,8 @@ func planSchedule(x core.Situation, r Request) (Change, *cluster.Refusal) {
 	case len(s.Restart.Members) > len(x.View.Members): // the record would grow without a limit
 		return refuse("the request names a member more than once")
 	}
-	if name := firstUnknown(x.View, append(strings.Fields(s.From+" "+s.To), s.Restart.Members...)); name != "" {
+	named := slices.DeleteFunc([]string{s.From, s.To}, func(name string) bool { return name == "" })
+	if name := firstUnknown(x.View, append(named, s.Restart.Members...)); name != "" {
 		return refuse("there is no member %s", name)
 	}
 	return Change{Operation: s.Operation, Transaction: s.rewrite(x.View, s.Operation)}, nil

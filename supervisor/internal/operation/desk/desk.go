@@ -69,7 +69,10 @@ func (d *Desk) Submit(ctx context.Context, r operation.Request) (cluster.Operati
 	case err != nil || r.DryRun:
 		return c.Operation, err
 	case r.Kind == operation.GiveBack:
-		return c.Operation, d.DCS.GiveBack(ctx, r.To, c.Compares)
+		if err := d.DCS.GiveBack(ctx, r.To, c.Compares); err != nil {
+			return c.Operation, errors.New(err.Error()) // no refusal: adopt --give-back exits with 7 whenever the key stays
+		}
+		return c.Operation, nil
 	case len(c.Writes) == 0:
 		return c.Operation, nil
 	case r.Kind == operation.Forget:
