@@ -14,7 +14,7 @@ type Identity struct {
 // Config is what operators change at run time. Key "config".
 type Config struct {
 	Paused bool `json:"paused"`
-	// Dismantling says that the members leave the cluster, one after the other: see dismantle.go.
+	// Dismantling says that the members leave the cluster, one after the other: see operation/leave.go.
 	// The cluster is then paused, too.
 	Dismantling bool `json:"dismantling,omitempty"`
 }
@@ -84,7 +84,7 @@ type Cohort struct {
 	K       int      `json:"k"`
 	// Candidates are the only members that may take over when the leadership has expired, sorted,
 	// with the leader among them. If the list is empty, every member may take over. With quorum
-	// durability, the list is empty. See failsafe.go.
+	// durability, the list is empty. See core/failsafe.go.
 	Candidates []string `json:"candidates,omitempty"`
 }
 
@@ -107,7 +107,7 @@ type Ballot struct {
 	FromFiles bool `json:"from_files,omitempty"`
 }
 
-// History is one leadership that opened for writes. The DCS keeps the last historyLimit records.
+// History is one leadership that opened for writes. The DCS keeps only the last ones.
 // Key "history/<epoch>".
 type History struct {
 	Epoch    Epoch    `json:"epoch"`

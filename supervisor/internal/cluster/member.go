@@ -37,7 +37,7 @@ type Member struct {
 	Tags       map[string]string `json:"tags,omitempty"`
 	// Closed says that PostgreSQL accepts no session of the plugin.
 	Closed bool `json:"closed,omitempty"`
-	// Stalled says that PostgreSQL waits for its disk: see Postgres.Stalled.
+	// Stalled says that PostgreSQL waits for its disk: see core.Postgres.Stalled.
 	Stalled bool `json:"stalled,omitempty"`
 	// CannotFence says that the supervisor has failed to prove that it can fence. The member votes,
 	// but does not take over. One of its Warnings has the cause.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package core decides what a member of the cluster does. Decide gets what the member remembers,
-// what it observes and what is configured. It returns what to remember, what to do, and why. The
-// package reads no clock, waits for nothing, logs nothing, and imports nothing that could.
+// what it observes, what is configured, and what operations want (Intent). It returns what to
+// remember, what to do, and why. The package reads no clock, waits for nothing, logs nothing, and
+// imports nothing that could.
 //
 // # What must always be true
 //

@@ -76,7 +76,7 @@ type Snapshot struct {
 	MaximumLag uint64
 	// Warnings are sentences about this host that somebody should read.
 	Warnings []string
-	// CannotServe is what this member says in core.Member.CannotServe. It is also known without the
+	// CannotServe is what this member says in cluster.Member.CannotServe. It is also known without the
 	// DCS.
 	CannotServe cluster.Defect
 	// CannotFence says why the supervisor has failed to prove that it can fence, and what to change.
