@@ -97,6 +97,12 @@ func (s *Server) serveCancel(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// serveConfirm answers the question that an operation asks. The body has id and question.
+func (s *Server) serveConfirm(w http.ResponseWriter, r *http.Request) {
+	request := operation.Request{Kind: operation.Confirm}
+	s.serveOperation(w, r, bodyFields{"id": &request.To, "question": &request.From}.readBody(w, r), request)
+}
+
 // serveForgetMember removes a member that will not come back. The query parameter member contains
 // its name. With dry_run=true, it only checks whether the member may be removed.
 func (s *Server) serveForgetMember(w http.ResponseWriter, r *http.Request) {

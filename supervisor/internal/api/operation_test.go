@@ -118,6 +118,7 @@ func TestAcceptedRequests(t *testing.T) {
 			operation.Request{Kind: "forget", To: "standby", By: "root@localhost"}},
 		{"DELETE", "/v1/members?member=standby&dry_run=true", ``, 200,
 			operation.Request{Kind: "forget", To: "standby", DryRun: true, By: "root@localhost"}},
+		{"POST", "/v1/confirm?wait=false", `{"id":"p","question":"go?"}`, 202, operation.Request{Kind: "confirm", To: "p", From: "go?", By: "root@localhost"}},
 		{"POST", "/v1/give-back?wait=false", `{"member":"p1"}`, 202, operation.Request{Kind: "give-back", To: "p1", By: "root@localhost"}},
 		{"DELETE", "/v1/cluster?name=demo", ``, 200, operation.Request{Kind: "dismantle", By: "root@localhost"}},
 		{"DELETE", "/v1/cluster?name=demo&dry_run=true", ``, 200,

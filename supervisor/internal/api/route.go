@@ -94,6 +94,7 @@ func (s *Server) documentRoutes() map[string]map[string]http.HandlerFunc {
 		},
 		"/v1/members": {http.MethodDelete: s.requireRole(Admin, s.serveForgetMember)},
 		"/v1/cluster": {http.MethodDelete: s.requireRole(Admin, s.serveDismantle)},
+		"/v1/confirm": {http.MethodPost: s.requireRole(Admin, s.serveConfirm)},
 		GiveBackPath:  {http.MethodPost: s.requireRole(Admin, s.serveGiveBack)},
 		"/v1/history": get(document(s, (*view).describeHistory)),
 		"/v1/events":  get(s.serveV1Events),

@@ -179,6 +179,8 @@ func (w *waiter) checkEnded(op *api.Operation) (bool, error) {
 			)
 		}
 		return false, nil
+	case op.Question != "":
+		return true, w.format.write(w.app.Out, op, asLines(op.Kind+": "+op.Result))
 	case op.State == "pending", op.State == "done" && w.handoverUnfinished(op.Handover):
 		w.seen = true
 		return false, nil

@@ -36,7 +36,7 @@ scheduled, and the last ones that have ended. Each operation has an ID.`,
 		}
 		return f.write(a.Out, list, t.String())
 	}
-	c.AddCommand(a.showOperationCommand(), a.cancelByIDCommand(), a.waitOperationCommand())
+	c.AddCommand(a.showOperationCommand(), a.cancelByIDCommand(), a.confirmCommand(), a.waitOperationCommand())
 	return c
 }
 
@@ -115,6 +115,31 @@ func (a *App) cancelByIDCommand() *cobra.Command {
 	c.ValidArgsFunction = a.operationIDs
 	c.RunE = func(c *cobra.Command, args []string) error {
 		return a.cancelOperation(c.Context(), "?id="+url.QueryEscape(args[0]))
+	}
+	return c
+}
+
+func (a *App) confirmCommand() *cobra.Command {
+	c := &cobra.Command{Use: "confirm ID", Short: "Let an operation go on that asks a question", Args: cobra.ExactArgs(1)}
+	c.ValidArgsFunction = a.operationIDs
+	yes := c.Flags().BoolP("yes", "y", false, "answer the question with yes")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		client, s, err := a.connectWithStatus(c.Context())
+		if err != nil {
+			return err
+		}
+		op := s.Procedure
+		if op == nil || op.ID != args[0] || op.Question == "" {
+			return codedErrorf(ExitRefused, "no operation with the ID %q asks a question", args[0])
+		}
+		if err := a.confirmOperation(&operationOptions{yes: *yes}, s, op.Question); err != nil {
+			return err
+		}
+		answer := map[string]string{"id": op.ID, "question": op.Question}
+		if err := client.Send(c.Context(), http.MethodPost, "/v1/confirm?wait=false", answer, new(api.Accepted)); err != nil {
+			return err
+		}
+		return printf(a.Out, "%s", asLines(op.String()+" goes on: pgvigil operations wait "+op.ID))
 	}
 	return c
 }

@@ -63,3 +63,33 @@ func TestOperations(t *testing.T) {
 		t.Errorf("requests %+v", took)
 	}
 }
+
+// Ensure an operator sees the question of an operation, and confirms exactly this question.
+func TestConfirm(t *testing.T) {
+	snapshot := manyOperations(cluster.Done)
+	snapshot.View.Procedure.Value = cluster.Procedure{
+		Operation: cluster.Operation{ID: "op9", Kind: "move", State: cluster.Pending, Result: "step 1 of 1 waits: go?"},
+		Steps:     []cluster.Step{{Question: "go?"}},
+	}
+	s := tell(snapshot)
+	endpoint := serve(t, s, s.submit)
+	for _, c := range []struct {
+		args string
+		code int
+		says string
+	}{
+		{"list", cli.ExitOK, "Operation: move, step 1 of 1 waits: go?"},
+		{"operations", cli.ExitOK, "step 1 of 1 waits: go?"},
+		{"operations confirm op2 --yes", cli.ExitRefused, `no operation with the ID "op2" asks a question`},
+		{"operations confirm op9", cli.ExitUsage, "add --yes"},
+		{"operations confirm op9 --yes", cli.ExitOK, "move goes on"},
+	} {
+		got := shell{}.run(t, append(strings.Fields(c.args), "--endpoint", endpoint)...)
+		if got.code != c.code || !strings.Contains(got.out+got.err, c.says) {
+			t.Errorf("%s: %d %q %q", c.args, got.code, got.out, got.err)
+		}
+	}
+	if took := s.requests(); len(took) != 1 || took[0].Kind != operation.Confirm || took[0].To != "op9" || took[0].From != "go?" {
+		t.Errorf("requests %+v", took)
+	}
+}

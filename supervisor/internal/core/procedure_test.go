@@ -39,6 +39,13 @@ func (w *world) expectEnd(t *testing.T, state cluster.OperationState, result str
 	}
 }
 
+func (w *world) expectPosition(t *testing.T, want string) {
+	t.Helper()
+	if got := w.procedure().Result; got != want {
+		t.Errorf("the procedure is at %q, want %q", got, want)
+	}
+}
+
 // Ensure each step happens once, whenever the supervisors restart.
 func TestProcedureOutlivesRestarts(t *testing.T) {
 	for delay := cluster.Span(0); delay < 6*cluster.Second; delay += 130 * cluster.Millisecond {
@@ -88,11 +95,11 @@ func TestProcedureFails(t *testing.T) {
 		step   cluster.Step
 		result string
 	}{
-		{"run 1", cluster.Step{Kind: cluster.Switchover, To: "x"}, "step 1 of 2, switchover: there is no member x"},
-		{"uncopyable c", cluster.Step{Kind: cluster.Reinit, To: "c"}, "step 1 of 2, reinit: given up after 3 attempts"},
-		{"slow a; run 1; failover c", cluster.Step{Kind: cluster.Switchover, To: "b"}, "step 1 of 2, switchover: another operation has replaced it"},
+		{"run 1", cluster.Step{Kind: cluster.Switchover, To: "x"}, "step 2 of 3, switchover: there is no member x"},
+		{"uncopyable c", cluster.Step{Kind: cluster.Reinit, To: "c"}, "step 2 of 3, reinit: given up after 3 attempts"},
+		{"slow a; run 1; failover c", cluster.Step{Kind: cluster.Switchover, To: "b"}, "step 2 of 3, switchover: another operation has replaced it"},
 	} {
-		w := beginProcedure(t, "born; run 1", c.step, pause)
+		w := beginProcedure(t, "born; run 1", cluster.Step{Kind: operation.Resume}, c.step, pause)
 		w.tellStory(t, c.story)
 		w.expectEnd(t, cluster.Failed, c.result)
 		if w.view().Config.Value.Paused {
@@ -113,6 +120,7 @@ func TestCancelProcedure(t *testing.T) {
 	if w.tellStory(t, "run 10"); len(operation.Pending(w.view())) > 0 || w.view().Restart.Exists() {
 		t.Errorf("work goes on: %v", operation.Pending(w.view()))
 	}
+	expectRefusal(t, w.send(operation.Request{Kind: operation.Procedure, Steps: []cluster.Step{restartOf("x")}}), "there is no member x")
 	twice := []cluster.Step{{Question: "go?"}, {Question: "go?"}}
 	expectRefusal(t, w.send(operation.Request{Kind: operation.Procedure, Steps: twice}), `an answer must belong to one step, but two steps ask "go?"`)
 	forced := []cluster.Step{{Kind: cluster.Failover, To: "b"}}
@@ -134,11 +142,14 @@ func TestPlanGiveBack(t *testing.T) {
 
 // Ensure an operator's pause holds a procedure, but its own pause does not.
 func TestProcedureInPause(t *testing.T) {
-	w := beginProcedure(t, "born; run 1", cluster.Step{Question: "go?"},
+	w := beginProcedure(t, "born; pause; run 1", cluster.Step{Question: "go?"},
 		cluster.Step{Kind: operation.Pause}, cluster.Step{Kind: cluster.Switchover, To: "b"}, cluster.Step{Kind: operation.Resume})
-	w.tellStory(t, "pause; run 1")
+	w.tellStory(t, "resume; run 2; pause; run 1")
+	w.expectPosition(t, "step 1 of 4 waits for pgvigil operations confirm p: go?")
 	expectRefusal(t, w.confirm("go?"), "")
-	w.tellStory(t, "run 100; primary a; resume")
+	w.tellStory(t, "run 100; primary a")
+	w.expectPosition(t, "step 2 of 4, pause: the cluster is paused")
+	w.tellStory(t, "resume")
 	w.expectEnd(t, cluster.Done, "all steps are done")
 	w.tellStory(t, "primary b")
 }

@@ -114,6 +114,9 @@ func (l *Loop) logNewLeader(was, now cluster.Leader) {
 func (l *Loop) logOperation(was, now cluster.Operation) {
 	switch {
 	case now.ID == was.ID && now.State == was.State:
+		if now.Result != was.Result {
+			l.Log.Info("operation goes on", "operation", now.Kind, "position", now.Result, "id", now.ID)
+		}
 	case now.State == cluster.Pending:
 		l.Log.Info("operation asked for", "operation", now.Kind, "from", now.From, "to", now.To,
 			"by", now.By, "id", now.ID)

@@ -24,8 +24,8 @@ const (
 	mostSteps     = 100
 )
 
-// procedureOf returns the planner for a kind of operation that consists of steps. Each step is
-// checked when its turn has come, because earlier steps change the cluster.
+// procedureOf returns the planner for a kind of operation that consists of steps. Only the first
+// step can be checked at once, because it changes the cluster for the others.
 func procedureOf(stepsOf func(core.Situation, Request) ([]cluster.Step, *cluster.Refusal)) planner {
 	return func(x core.Situation, r Request) (Change, *cluster.Refusal) {
 		if other, found := findPending(x.View, anyRun); found {
@@ -47,7 +47,12 @@ func procedureOf(stepsOf func(core.Situation, Request) ([]cluster.Step, *cluster
 			}
 		}
 		p := procedure{cluster.Procedure{Operation: r.Operation(), Steps: steps, InPause: x.Paused()}}
-		return Change{Operation: p.Operation, Transaction: p.rewrite(x.View, p.Operation), Steps: steps}, nil
+		if len(steps) > 0 && p.Question() == "" {
+			if _, refusal := p.planStep(x); refusal != nil {
+				return Change{}, refusal
+			}
+		}
+		return Change{Operation: p.Operation, Transaction: p.store(x.View, ""), Steps: steps}, nil
 	}
 }
 
@@ -74,10 +79,37 @@ func (p procedure) rewrite(v *cluster.View, op cluster.Operation) cluster.Transa
 	return t
 }
 
+// position says which step the procedure has reached, and what this step waits for.
+func (p procedure) position(waitsFor string) string {
+	if int(p.Done) >= len(p.Steps) {
+		return ""
+	}
+	text := fmt.Sprintf("step %d of %d", p.Done+1, len(p.Steps))
+	if question := p.Question(); question != "" {
+		return fmt.Sprintf("%s waits for pgvigil operations confirm %s: %s", text, p.ID, question)
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%s, %s: %s", text, p.Steps[p.Done].Kind, waitsFor), ": ")
+}
+
+// store writes a procedure that goes on. Until the end, its result shows people its position.
+func (p procedure) store(v *cluster.View, waitsFor string) cluster.Transaction {
+	p.Result = p.position(waitsFor)
+	return p.rewrite(v, p.Operation)
+}
+
+// wait stores why the current step cannot begin. Only the leader does, so that members which see
+// different reasons do not take turns.
+func (p procedure) wait(t tick, why string) cluster.Transaction {
+	if !t.Leads() || p.Result == p.position(why) {
+		return cluster.Transaction{}
+	}
+	return p.store(t.View, why)
+}
+
 // next returns the transaction that records the end of the current step.
 func (p procedure) next(v *cluster.View) cluster.Transaction {
 	p.Done, p.StepBegun = p.Done+1, false
-	return p.rewrite(v, p.Operation)
+	return p.store(v, "")
 }
 
 // planConfirm answers the question of a procedure. Request.From repeats the question, so that an
@@ -108,7 +140,12 @@ const othersAdvanceAfter = 2 * cluster.Second
 
 func (p procedure) advance(t tick) cluster.Transaction {
 	switch {
-	case p.waitsForPerson(t.Situation), !t.Leads() && t.Now.Sub(t.since) < othersAdvanceAfter:
+	case p.InPause && !t.Paused():
+		p.InPause = false // the next pause is somebody else's
+		return p.store(t.View, "")
+	case p.waitsForPerson(t.Situation):
+		return p.wait(t, "the cluster is paused")
+	case !t.Leads() && t.Now.Sub(t.since) < othersAdvanceAfter:
 		return cluster.Transaction{}
 	case int(p.Done) >= len(p.Steps):
 		return ended(t.View, p, p.Operation, cluster.Done, "all steps are done")
@@ -121,35 +158,36 @@ func (p procedure) advance(t tick) cluster.Transaction {
 	case cluster.Done:
 		return p.next(t.View)
 	default:
-		return p.fail(t.View, cmp.Or(step.Result, "another operation has replaced it"))
+		return ended(t.View, p, p.Operation, cluster.Failed, p.position(cmp.Or(step.Result, "another operation has replaced it")))
 	}
+}
+
+func (p procedure) planStep(x core.Situation) (Change, *cluster.Refusal) {
+	s := p.Steps[p.Done]
+	return Plan(x, Request{Kind: s.Kind, From: s.From, To: s.To, Restart: s.Restart, ID: p.stepID(), At: x.Wall, By: p.By})
 }
 
 // beginStep requests the current step. It repeats a refused request until the procedure is overdue,
 // because the cluster may need a moment after the last step.
 func (p procedure) beginStep(t tick) cluster.Transaction {
-	s := p.Steps[p.Done]
-	c, refusal := Plan(t.Situation, Request{
-		Kind: s.Kind, From: s.From, To: s.To, Restart: s.Restart, ID: p.stepID(), At: t.Wall, By: p.By,
-	})
+	c, refusal := p.planStep(t.Situation)
 	switch {
 	case refusal != nil && t.IsOverdue(t.since, t.Leads()):
-		return p.fail(t.View, refusal.Reason)
+		return ended(t.View, p, p.Operation, cluster.Failed, p.position(refusal.Reason))
 	case refusal != nil:
-		return cluster.Transaction{}
+		return p.wait(t, refusal.Reason)
 	case c.Operation.State == cluster.Done:
-		p.InPause = s.Kind == Pause || p.InPause && s.Kind != Resume
+		p.InPause = c.Operation.Kind == Pause || p.InPause && c.Operation.Kind != Resume
 		return c.And(p.next(t.View))
 	}
 	p.StepBegun = true
-	return c.And(p.rewrite(t.View, p.Operation))
+	return c.And(p.store(t.View, ""))
 }
 
-func (p procedure) fail(v *cluster.View, why string) cluster.Transaction {
-	result := fmt.Sprintf("step %d of %d, %s: %s", p.Done+1, len(p.Steps), p.Steps[p.Done].Kind, why)
-	return ended(v, p, p.Operation, cluster.Failed, result)
-}
-
-func (p procedure) whenCancelled(*cluster.View) string {
-	return fmt.Sprintf(" after %d of %d steps", p.Done, len(p.Steps))
+func (p procedure) whenCancelled(v *cluster.View) string {
+	text := fmt.Sprintf(" after %d of %d steps", p.Done, len(p.Steps))
+	if step := find(v, p.stepID()); step.Begun {
+		text += "; it is too late to cancel the " + step.String()
+	}
+	return text
 }

@@ -135,7 +135,7 @@ func (j *judge) checkRestartInPlace(w *world, by string, was *cluster.View) {
 // after the end or without an answer.
 func (j *judge) checkProcedure(w *world, by string, was, is *cluster.View) {
 	old, now := was.Procedure.Value, is.Procedure.Value
-	if is.Procedure.Rev == was.Procedure.Rev || now.ID != old.ID {
+	if now.ID != old.ID || now.State == old.State && now.Done == old.Done && now.StepBegun == old.StepBegun {
 		return
 	}
 	began := now.Done == old.Done && now.StepBegun && !old.StepBegun

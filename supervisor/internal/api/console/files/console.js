@@ -129,8 +129,8 @@ function receive(name, content) {
   if (version !== state.status.self.version && !document.querySelector('dialog[open]')) {
     return location.reload() // after an upgrade, these scripts may not understand the documents
   }
-  const { cluster, operation, restart, reinits, schedule } = state.status
-  const now = JSON.stringify([cluster.epoch, operation, restart, reinits, schedule])
+  const { cluster, operation, restart, reinits, schedule, procedure } = state.status
+  const now = JSON.stringify([cluster.epoch, operation, restart, reinits, schedule, procedure])
   // The stream does not say which members use the latest settings.
   if (now !== before || currentPage().show === settings) load()
   before = now

@@ -103,7 +103,8 @@ const labels = { resume: 'End the pause…', restart: 'Restart…', forget: 'For
 
 // underWay shows the operations that have not ended, each with a way to cancel it.
 export function underWay(status) {
-  const all = [status.operation, status.restart, ...status.reinits, ...status.schedule].filter(
+  const { procedure, operation, restart, reinits, schedule } = status
+  const all = [procedure, operation, restart, ...reinits, ...schedule].filter(
     (op) => op && ['pending', 'scheduled'].includes(op.state),
   )
   return (
@@ -134,6 +135,7 @@ function describeOperation(op) {
     : `${op.from ? ` from ${op.from}` : ''}${op.to ? ` to ${op.to}` : ''}`
   const what = op.description ?? op.kind + about
   if (op.state === 'scheduled') return `Scheduled: ${what}, at ${clock(op.scheduled_at)}`
+  if (op.result) return `Under way: ${what}, ${op.result}`
   return `Under way: ${what}${op.steps ? `, ${done} of ${op.steps.length} steps done` : ''}`
 }
 
