@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -193,7 +192,7 @@ func noticeLines(s *api.Status) []string {
 		lines = append(lines, "Paused: no automatic failover. To end the pause, run pgvigil resume")
 	}
 	for _, op := range s.Operations().Pending() {
-		lines = append(lines, fmt.Sprintf("Operation: %s, %s", &op, cmp.Or(op.Result, op.State)))
+		lines = append(lines, strings.TrimSuffix(fmt.Sprintf("Operation: %s, %s: %s", &op, op.State, op.Result), ": "))
 	}
 	for _, op := range s.Operations().Waiting() {
 		lines = append(lines, fmt.Sprintf("Scheduled: %s, between %s and %s (%s)", &op, op.ScheduledAt, op.Until, op.ID))

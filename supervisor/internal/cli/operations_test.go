@@ -78,7 +78,7 @@ func TestConfirm(t *testing.T) {
 		code int
 		says string
 	}{
-		{"list", cli.ExitOK, "Operation: move, step 1 of 1 waits: go?"},
+		{"list", cli.ExitOK, "Operation: move, pending: step 1 of 1 waits: go?"},
 		{"operations", cli.ExitOK, "step 1 of 1 waits: go?"},
 		{"operations confirm op2 --yes", cli.ExitRefused, `no operation with the ID "op2" asks a question`},
 		{"operations confirm op9", cli.ExitUsage, "add --yes"},

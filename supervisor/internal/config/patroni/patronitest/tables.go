@@ -8,15 +8,20 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 )
 
 // Page is the path of the page, for tests in any directory.
 var Page = func() string {
-	_, self, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(self), "../../../../../docs/patroni-reference.md")
+	path := "docs/patroni-reference.md"
+	for range 8 { // the depth of the deepest package is less
+		if _, err := os.Stat(path); err == nil {
+			break
+		}
+		path = filepath.Join("..", path)
+	}
+	return path
 }()
 
 // Row is a row of a table.
