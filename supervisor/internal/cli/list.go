@@ -192,7 +192,10 @@ func noticeLines(s *api.Status) []string {
 		lines = append(lines, "Paused: no automatic failover. To end the pause, run pgvigil resume")
 	}
 	for _, op := range s.Operations().Pending() {
-		lines = append(lines, strings.TrimSuffix(fmt.Sprintf("Operation: %s, %s: %s", &op, op.State, op.Result), ": "))
+		lines = append(lines, fmt.Sprintf("Operation: %s, %s", &op, op.State))
+		if s.Procedure != nil && op.ID == s.Procedure.ID {
+			lines[len(lines)-1] += ": " + op.Result
+		}
 	}
 	for _, op := range s.Operations().Waiting() {
 		lines = append(lines, fmt.Sprintf("Scheduled: %s, between %s and %s (%s)", &op, op.ScheduledAt, op.Until, op.ID))

@@ -40,10 +40,6 @@ const (
 	Restart    OperationKind = "restart"
 )
 
-// OperationKinds returns the kinds of operations that are about one member or about the leadership.
-// A restart may be about several members, so it has a record of its own: RollingRestart.
-func OperationKinds() []OperationKind { return []OperationKind{Switchover, Failover, Reinit} }
-
 // IsHandover reports whether an operation of this kind replaces the leader. Every other operation
 // is about the member that Operation.To names.
 func (k OperationKind) IsHandover() bool { return k == Switchover || k == Failover }

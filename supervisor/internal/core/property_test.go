@@ -71,7 +71,7 @@ func genView(t *rapid.T) *cluster.View {
 	}
 	if rapid.Bool().Draw(t, "op?") {
 		v.Operation = cluster.Versioned[cluster.Operation]{Value: cluster.Operation{
-			ID: "1", Kind: pick(t, "opkind", cluster.OperationKinds()...), To: pick(t, "to", append([]string{""}, names...)...),
+			ID: "1", Kind: pick(t, "opkind", cluster.Switchover, cluster.Failover, cluster.Reinit), To: pick(t, "to", append([]string{""}, names...)...),
 			State: pick(t, "opstate", cluster.Pending, cluster.Done),
 		}, Rev: 3}
 	}

@@ -205,7 +205,7 @@ func (w *world) perform(c []string) error {
 		}
 	default:
 		kind := cluster.OperationKind(c[0])
-		if !slices.Contains(cluster.OperationKinds(), kind) {
+		if !slices.Contains([]cluster.OperationKind{cluster.Switchover, cluster.Failover, cluster.Reinit}, kind) {
 			return w.inflict(c[0], w.node(c[1]))
 		}
 		to, forced := strings.TrimPrefix(c[1], "any"), len(c) > 2 && c[2] == "forced"

@@ -95,15 +95,9 @@ const (
 )
 
 // operatorRequests contains all requests of an operator.
-var operatorRequests = slices.Concat(operationFaults(), plannedWork, []faultKind{faultCancel, faultPause, faultResume})
-
-// operationFaults returns a fault for each kind of operation.
-func operationFaults() (faults []faultKind) {
-	for _, kind := range cluster.OperationKinds() {
-		faults = append(faults, faultKind(kind))
-	}
-	return faults
-}
+var operatorRequests = slices.Concat(
+	[]faultKind{faultSwitchover, faultFailover, faultReinit}, plannedWork, []faultKind{faultCancel, faultPause, faultResume},
+)
 
 // otherFaults contains the faults that do not last on one host.
 var otherFaults = append([]faultKind{
