@@ -66,20 +66,6 @@ contents:
     type: dir
   - dst: /usr/libexec/pgvigil/plugins
     type: dir
-  - src: contrib/ansible/
-    dst: /usr/share/doc/pgvigil/ansible
-    type: tree
-  - src: contrib/examples/
-    dst: /usr/share/doc/pgvigil/examples
-    type: tree
-  - src: contrib/monitoring/
-    dst: /usr/share/doc/pgvigil/monitoring
-    type: tree
-  - src: docs/*.md
-    dst: /usr/share/doc/pgvigil/
-  - src: docs/console/
-    dst: /usr/share/doc/pgvigil/console
-    type: tree
 
   - src: build/package/_pgvigil
     dst: /usr/share/zsh/vendor-completions/_pgvigil

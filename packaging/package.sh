@@ -32,6 +32,28 @@ manual() {
     gzip -9n "$share"/man/man?/*
 }
 
+# installed prints where a file of the repository is below /usr/share/doc/pgvigil.
+installed() { sed -E 's,^(docs|contrib)/,,; s,^CHANGELOG\.md,changelog.gz,' <<<"$1"; }
+
+# documents copies the manual and what it links to, and adjusts the links. A link to a file that is
+# not installed becomes plain text.
+documents() {
+    local doc=$share/doc/pgvigil sources=(SECURITY.md plugins/*/README.md) page link target
+    cp -r docs/* contrib/{ansible,examples,monitoring} "$doc"
+    cp --parents "${sources[@]}" "$doc"
+    chmod -R go=rX "$doc"
+    find "${sources[@]}" docs contrib/{ansible,examples,monitoring} -name '*.md' | while read -r page; do
+        { grep -oP '\]\(\K[\w./-]+(?=[)#])' "$page" || true; } | sort -u | while read -r link; do
+            target=$doc/$(installed "$(realpath -m --relative-to=. "$(dirname "$page")/$link")")
+            if [[ -e $target ]]; then
+                echo "s,\]\($link([)#]),]($(realpath --relative-to="$(dirname "$doc/$(installed "$page")")" "$target")\1,g"
+            else
+                echo "s,\[([^][]*)\]\($link(#[^)]*)?\),\1,g"
+            fi
+        done | sed -E -i -f - "$doc/$(installed "$page")"
+    done
+}
+
 completions() {
     mkdir -p "$share"/{bash-completion/completions,fish/vendor_completions.d}
     pgvigil completion bash >"$share/bash-completion/completions/pgvigil"
@@ -120,6 +142,7 @@ shared() {
     settings
     templates
     changelog
+    documents
     licenses | gzip -9n >"$out/third-party-licenses.gz"
     materials >"$share/doc/pgvigil/bom.cdx.json"
     configuration >"$out/nfpm.yaml"

@@ -132,10 +132,12 @@ files() {
         usr/lib/firewalld/services/pgvigil-{hosts,clients}.xml usr/share/man/man{1/pgvigil.1,8/pgvigil{d,-tickle}.8}.gz \
         usr/share/{bash-completion/completions/pgvigil,fish/vendor_completions.d/pgvigil.fish,zsh/"$1"/_pgvigil} \
         usr/share/pgvigil/{90-pgvigil,pgvigil-softdog}.conf usr/share/polkit-1/rules.d/50-pgvigil.rules \
-        usr/share/doc/pgvigil/ansible/roles/pgvigil/tasks/main.yml \
+        usr/share/doc/pgvigil/{quickstart.md,adr/README.md,plugins/haproxy/README.md} usr/share/doc/pgvigil/ansible/roles/pgvigil/tasks/main.yml \
         usr/share/doc/pgvigil/monitoring/{prometheus/prometheus.yml,grafana/dashboards/pgvigil-cluster.json}; do
         [[ -e $root/$path || -L $root/$path ]] || die "there is no /$path"
     done
+    same "dead links in the manual" "" "$(grep -roP --include='*.md' '\]\(\K[\w./-]+(?=[)#])' "$root/usr/share/doc/pgvigil" |
+        while IFS=: read -r page link; do [[ -e ${page%/*}/$link ]] || echo "$page: $link"; done)"
     inside /usr/bin/pgvigil version | grep -qF "$VERSION" || die "pgvigil is not of version $VERSION"
     inside bash -n /usr/share/bash-completion/completions/pgvigil
     same "enabled units" "" "$(find "$root/etc/systemd" -name 'pgvigil*' 2>/dev/null)"
