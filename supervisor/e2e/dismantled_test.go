@@ -26,7 +26,7 @@ func (h *host) dismantled() {
 	h.do("systemctl", "start", "pgvigil")
 	h.leads() // in epoch 1 of a new cluster
 
-	words := strings.NewReplacer("pgvigil dismantle", "pgvigil dismantle --yes", "sudo -u postgres", "runuser -u postgres --",
+	words := strings.NewReplacer("pgvigil dismantle", "pgvigil dismantle --yes",
 		"BIN_DIR", "/usr/lib/postgresql/17/bin", "SOCKET_DIR", "/tmp", "DATA_DIR", "/home/postgres/data")
 	stop := blockWithID(h.T, "members.md", "stop-dismantled")
 	for _, b := range commands(h.T, "members.md") {

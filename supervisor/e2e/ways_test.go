@@ -395,7 +395,7 @@ func (s *story) ask(n *lab.Node, line string) {
 // lab. More words of the page and what stands for them may be given.
 func (s *story) perform(b block, n *lab.Node, words ...string) {
 	s.Helper()
-	words = append(words, "sudo -u postgres ", "", "ETCD_DATA_DIR", etcdDir(n), "DATA_DIR",
+	words = append(words, "runuser -u postgres -- ", "", "ETCD_DATA_DIR", etcdDir(n), "DATA_DIR",
 		n.DataDir(), "BIN_DIR", s.PGBin())
 	for _, line := range b.lines {
 		line = strings.NewReplacer(words...).Replace(line)
