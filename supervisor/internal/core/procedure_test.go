@@ -163,3 +163,13 @@ func TestCancelHandoverBesideProcedure(t *testing.T) {
 		t.Errorf("the switchover is %s, and the procedure %s", op.State, w.procedure().State)
 	}
 }
+
+// Ensure a procedure about a member does not keep its own step from forgetting this member.
+func TestProcedureForgetsItsMember(t *testing.T) {
+	w := tellWorld(t, "born; kill-host c; run 20", "a", "b", "c")
+	steps := []cluster.Step{{Question: "go?"}, {Kind: operation.Forget, To: "c"}}
+	expectRefusal(t, w.send(operation.Request{Kind: operation.Procedure, ID: "p", To: "c", Steps: steps}), "")
+	expectRefusal(t, w.request(operation.Forget, "c"), "procedure of c is under way: cancel it first")
+	expectRefusal(t, w.confirm("go?"), "")
+	w.expectEnd(t, cluster.Done, "all steps are done")
+}

@@ -49,6 +49,9 @@ func planDismantle(x core.Situation, r Request) (Change, *cluster.Refusal) {
 func planForget(x core.Situation, r Request) (Change, *cluster.Refusal) {
 	name := r.To
 	other, needed := findPending(x.View, func(run Run) bool {
+		if _, is := run.stored.(procedure); is && isStep(x.View, r.ID) {
+			return false // the procedure itself asks for this
+		}
 		return run.To == name || run.Kind.IsHandover() && run.From == name || slices.Contains(run.Members, name)
 	})
 	switch {
