@@ -20,7 +20,7 @@ const (
 	// startPatience is how long setup waits for a PostgreSQL that makes no progress. The pauses add up,
 	// so a start that fails again and again also ends the waiting.
 	startPatience = time.Minute
-	// longestStart ends the waiting in any case: a standby that waits for WAL also counts as starting.
+	// longestStart limits the state "starting". It shows no progress, and may be a standby that waits for WAL.
 	longestStart = 30 * time.Minute
 	// replayPause is how long a replay may seem to stand still, because the supervisor looks only now and then.
 	replayPause = 10 * time.Second
@@ -52,7 +52,7 @@ func AwaitMember(ctx context.Context, site Site, ask func(context.Context) (*api
 			return name + " waits for etcd. The cluster starts when more than half of etcd's members run and reach each other.", nil
 		case idle > startPatience && own.State == "creating replica":
 			return name + " still copies the data.", nil
-		case idle > startPatience, time.Since(began) > longestStart:
+		case idle > startPatience, own.State == "starting" && time.Since(began) > longestStart:
 			return name + " does not work yet.", failure.Timeout.Errorf("%[1]s why and %[1]s doctor say what %s waits for",
 				site.Instance.Command(), name)
 		}

@@ -17,7 +17,7 @@ import (
 
 // Setup waits for as long as the member makes progress, and a minute otherwise.
 func TestAwaitMember(t *testing.T) {
-	const long = 10 * time.Minute
+	const long = 40 * time.Minute
 	fixed := func(state string) func(time.Duration) api.Member {
 		return func(time.Duration) api.Member { return api.Member{State: state, Replayed: "0/1"} }
 	}
@@ -28,8 +28,8 @@ func TestAwaitMember(t *testing.T) {
 		want   string
 		within time.Duration
 	}{
-		"crash recovery": {fixed("starting"), standby, long},
-		"rewind":         {fixed("rewinding"), standby, long},
+		"endless start": {fixed("starting"), late, 30 * time.Minute},
+		"rewind":        {fixed("rewinding"), standby, long},
 		"replay": {func(since time.Duration) api.Member {
 			return api.Member{State: "running", Replayed: fmt.Sprintf("0/%d", since/(2*time.Second))}
 		}, standby, long},
